@@ -1,6 +1,8 @@
 package config_test
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -76,13 +78,17 @@ func TestParametersThatCannotBeHonored(t *testing.T) {
 	}
 }
 
-func TestTheModeInAVariableIsReadAsInTheURL(t *testing.T) {
-	t.Setenv("PGSSLROOTCERT", "")
-	t.Setenv("HOME", t.TempDir())
-	for mode, want := range map[string]string{"verify-ca": "?sslmode=verify-full", "no-verify": "?sslmode=require", "require": ""} {
-		t.Setenv("PGSSLMODE", mode)
-		if d, err := config.ParseDatabase("postgres://db/orders"); err != nil || d.URL.Reveal() != "postgres://db/orders"+want {
-			t.Errorf("%s: got %s, %v", mode, d.URL.Reveal(), err)
+func TestNoVerifyInPGSSLMODELowersNoOtherMode(t *testing.T) {
+	services := filepath.Join(t.TempDir(), "services")
+	if err := os.WriteFile(services, []byte("[shop]\nsslmode=verify-full\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PGSERVICEFILE", services)
+	t.Setenv("PGSSLMODE", "no-verify")
+	for query, added := range map[string]string{"": "?sslmode=require", "?sslmode=verify-full": "", "?service=shop": ""} {
+		url := "postgres://db/orders" + query
+		if d, err := config.ParseDatabase(url); err != nil || d.URL.Reveal() != url+added {
+			t.Errorf("%s: got %s, %v", url, d.URL.Reveal(), err)
 		}
 	}
 }

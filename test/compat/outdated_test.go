@@ -51,7 +51,7 @@ func checkWithoutOptionalMigrations(t *testing.T, version, kind string) {
 	expectOutput(t, db, "status", "timers: not checked")
 	expectOutput(t, db, "send --topic fresh --key k --payload 1")
 	expectOutput(t, db, "relay --route new --to stdout: --once", `"topic":"fresh"`, "timers and capture are unavailable", "migrate up")
-	expectOutput(t, db, "erase --topic fresh --yes", "Timers were not checked")
+	expectOutput(t, db, "erase --topic fresh --yes", "erased 1 message")
 	expectOutput(t, db, "pause new")
 	for command, want := range map[string]string{
 		"doctor":             "Relays work, but timers and capture are unavailable",

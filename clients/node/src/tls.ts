@@ -49,23 +49,29 @@ const supported = [
   'verifyIdentity',
 ];
 
-/** Options of a pool that do not affect what it verifies. */
+/** Options that do not affect what is verified. */
 const harmless = ['require', 'requestCert', 'maxVersion'];
 
-const replaceAdvice = 'give work the option ssl, which replaces the settings of the driver';
+/** Options of a driver that affect the verification or the login, and that the relay lacks. It ignores all others. */
+const unsupported = ['checkServerIdentity', 'crl', 'pfx', 'secureContext'];
+
+/** Parameters with which a URL declines verification. */
+const declines = /[?&](sslmode=(disable|no-verify)|ssl[-_]?mode=disabled|sslaccept=accept_invalid_certs)/i;
 
 /** Returns the settings that the options give, false if they leave it to the URL, and undefined if they say nothing. */
 export async function tlsOfOptions({
   ssl,
   pool,
 }: {
-  ssl?: true | SslOptions;
+  ssl?: boolean | SslOptions;
   pool?: object;
 }): Promise<RelayTls | false | undefined> {
+  if (typeof ssl === 'boolean') return ssl && translate({});
   if (ssl !== undefined) {
-    if (ssl !== true && (typeof ssl !== 'object' || ssl === null))
-      refuse('ssl must be true or an object, such as { ca }; to use no TLS, omit it');
-    return translate(ssl === true ? {} : ssl, `ssl has the options ${supported.join(', ')}`);
+    if (typeof ssl !== 'object' || ssl === null) refuse('ssl must be true, false or an object, such as { ca }');
+    const isUnknown = (name: string): boolean => !supported.includes(name) && !harmless.includes(name);
+    refuseOptions(ssl, isUnknown, `ssl has the options ${supported.join(', ')}`);
+    return translate(ssl);
   }
   if (pool === undefined) return undefined;
   const ofPool =
@@ -73,13 +79,14 @@ export async function tlsOfOptions({
     (await transaction(pool as Pool<unknown>, (connection) => Promise.resolve(sslOfConnection(connection))));
   if (ofPool === undefined)
     refuse('pool must be a pool of pg or mysql2/promise: with another library, use the option ssl');
-  return ofPool && translate(ofPool, replaceAdvice);
+  return ofPool && translateDrivers(ofPool);
 }
 
 /** Returns the settings of the driver behind the transactions. A hidden driver counts as pg, which verifies the most. */
 export function tlsOfDriver(ssl: DriverSsl | false | undefined, databaseUrl: string): RelayTls | false {
+  if (declines.test(databaseUrl)) return false; // the relay may take another way to the server
   const effective = ssl ?? sslOfPgConfig({ connectionString: databaseUrl });
-  return effective && translate(effective, replaceAdvice);
+  return effective && translateDrivers(effective);
 }
 
 function verificationOf(ssl: DriverSsl): Verification {
@@ -96,12 +103,21 @@ function doesNothing(check: unknown): boolean {
   );
 }
 
-function translate(ssl: DriverSsl, advice: string): RelayTls {
+function refuseOptions(ssl: DriverSsl, isRefused: (name: string) => boolean, advice: string): void {
   for (const [name, value] of Object.entries(ssl)) {
-    const understood =
-      supported.includes(name) || harmless.includes(name) || (name === 'checkServerIdentity' && doesNothing(value));
-    if (!understood && value !== undefined) refuse(`the relay cannot use the TLS option ${name}: ${advice}`);
+    const isUnderstood = name === 'checkServerIdentity' && doesNothing(value);
+    if (value !== undefined && isRefused(name) && !isUnderstood)
+      refuse(`the relay cannot use the TLS option ${name}: ${advice}`);
   }
+}
+
+function translateDrivers(ssl: DriverSsl): RelayTls {
+  const advice = 'give work the option ssl, which replaces the settings of the driver';
+  refuseOptions(ssl, (name) => unsupported.includes(name), advice);
+  return translate(ssl);
+}
+
+function translate(ssl: DriverSsl): RelayTls {
   const verify = verificationOf(ssl);
   const ca = verify === 'none' ? undefined : (text('ca', ssl.ca) ?? defaultCas());
   return {
@@ -137,7 +153,7 @@ function plainKey({ key, passphrase }: SslOptions): string | undefined {
   }
 }
 
-/** Returns the CAs that Node.js trusts. Go would use those of the system, and slim images have none. */
+/** Returns the CAs that Node.js trusts. Go has only those of the system, and slim images have none. */
 function defaultCas(): string {
   const { getCACertificates } = tls as { getCACertificates?: () => string[] }; // since Node.js 22.15
   if (getCACertificates) return getCACertificates().join('\n');

@@ -29,8 +29,8 @@ export type TransactionFunction<Tx> = (run: (tx: Tx) => Promise<void>) => Promis
 interface WorkerSettings extends Options, HandlerOptions {
   /** The relay's database and user. The default is that of `pool`. Undefined is refused, as an unset variable. */
   databaseUrl?: string | undefined;
-  /** TLS settings for the relay, instead of those of the driver. `true` verifies the certificate and the host name. */
-  ssl?: true | SslOptions;
+  /** TLS settings for the relay, instead of the driver's. `true` verifies the certificate and the host name, and `false` leaves it to the URL. */
+  ssl?: boolean | SslOptions;
   /** If the database is unreachable or not migrated, `work` resolves, and the worker logs why and keeps trying. */
   waitForDatabase?: boolean;
   /** How long running handlers get on a stop or pause. The default is half a lease: 7.5. */

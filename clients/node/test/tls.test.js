@@ -86,7 +86,7 @@ const quick = isMysql ? ['driver'] : ['driver', 'Drizzle', 'Knex', 'postgres.js'
 for (const name of process.env.FULL === 'true' && !isMysql ? Object.keys(libraries) : quick) {
   test(`the relay verifies as the driver behind a transaction does: ${name}`, async (t) => {
     const [strict, closeStrict] = await libraries[name]({ ca });
-    const [trusting, closeTrusting] = await libraries[name]({ rejectUnauthorized: false });
+    const [trusting, closeTrusting] = await libraries[name]({ rejectUnauthorized: false, require: true, native: true });
     t.after(() => Promise.all([closeStrict?.(), closeTrusting?.()]));
     await run({ transaction: strict });
     await assert.rejects(run({ transaction: strict, databaseUrl: otherName }), /not localhost.*ssl: \{ rejectUnauthorized: false \}/s);
@@ -95,6 +95,13 @@ for (const name of process.env.FULL === 'true' && !isMysql ? Object.keys(librari
     await run({ transaction: trusting, databaseUrl: `${otherName}?${isMysql ? 'ssl-mode=REQUIRED' : 'sslmode=require'}` });
   });
 }
+
+test("a choice in the relay's URL beats the driver's settings", async () => {
+  await run({ databaseUrl: otherName, ssl: false });
+  await run({ databaseUrl: `${otherName}?${isMysql ? 'sslaccept=accept_invalid_certs' : 'sslmode=no-verify'}` });
+  await assert.rejects(run({ databaseUrl: `${databaseUrl}?${isMysql ? 'ssl-mode=DISABLED' : 'sslmode=disable'}` }), /no encryption|Access denied/);
+  if (!isMysql) await run({ databaseUrl: `${otherName}?sslmode=verify-ca`, ssl: { ca, verifyIdentity: false } });
+});
 
 test('postgres.js and its relay accept any certificate with sslmode=require', { skip: isMysql }, async (t) => {
   const sql = (await import('postgres')).default(`${databaseUrl}?sslmode=require`);
@@ -117,13 +124,16 @@ test('if the driver is hidden, the URL means what it does in pg', { skip: isMysq
 });
 
 test("the relay trusts Node's CAs", { skip: isMysql }, () => {
-  function start(options) {
+  function start(options, env = { NODE_EXTRA_CA_CERTS: files.CA }) {
     const program = `import { topic, work } from 'postrider';
       const handlers = [topic('tls').handleWithoutTx('tls', () => {})];
       await (await work({ ...${JSON.stringify(options)}, handlers })).stop();`;
-    execFileSync(process.execPath, ['--input-type=module'], { input: program, stdio: 'pipe', env: { ...process.env, NODE_EXTRA_CA_CERTS: files.CA } });
+    execFileSync(process.execPath, ['--input-type=module'], { input: program, stdio: 'pipe', env: { ...process.env, ...env } });
   }
   start({ databaseUrl: `${databaseUrl}?sslmode=require` });
+  const full = { databaseUrl: `${databaseUrl}?sslmode=verify-full` };
+  for (const name of ['PGSSLROOTCERT', 'SSL_CERT_FILE']) start(full, { [name]: files.CA });
+  assert.throws(() => start(full, { NODE_EXTRA_CA_CERTS: files.CA, PGSSLROOTCERT: files.OtherCA }), /unknown authority/);
   // They sign for everybody, so the name counts too.
   assert.throws(() => start({ databaseUrl: otherName, ssl: { verifyIdentity: false } }), /not localhost/);
   start({ databaseUrl: `${otherName}?sslrootcert=${files.CA}`, ssl: { verifyIdentity: false } });
@@ -181,7 +191,7 @@ test("the pool's client certificate delivers a message", async () => {
 test('wrong settings are refused without quoting the key', async () => {
   const secret = key.toString().split('\n')[1];
   for (const [options, says] of [
-    [{ ssl: false }, /true or an object/], [{ ssl: { crl: 'x' } }, /TLS option crl/], [{ ssl: { ca: files.CA } }, /not its path/],
+    [{ ssl: 'require' }, /true, false or an object/], [{ ssl: { crl: 'x' } }, /TLS option crl/], [{ ssl: { ca: files.CA } }, /not its path/],
     [{ ssl: { cert: ca, key } }, /belong together/], [{ ssl: { cert, key: 'x', passphrase: 'y' } }, /cannot be decrypted/], [{ pool: {} }, /pool of pg/],
   ]) {
     await assert.rejects(run(options), (error) => says.test(error.message) && !error.message.includes(secret));

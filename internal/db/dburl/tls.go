@@ -52,6 +52,7 @@ func SkipAdvice(url, parameter string) string {
 type TLSSettings struct {
 	Level       TLSLevel
 	Roots       *x509.CertPool
+	PublicRoots *x509.CertPool // instead of the system's, if neither Roots nor the URL has any
 	Certificate *tls.Certificate
 	ServerName  string // instead of the host, for SNI and verification
 	MinVersion  uint16
@@ -78,6 +79,9 @@ func (s TLSSettings) Apply(c *tls.Config, host string) {
 	level := max(s.Level, TLSLevelOf(c))
 	c.ServerName = cmp.Or(s.ServerName, c.ServerName)
 	c.RootCAs = cmp.Or(s.Roots, c.RootCAs)
+	if c.RootCAs == nil && level >= TLSVerifyCA { // a public CA signs for everybody
+		c.RootCAs, level = s.PublicRoots, TLSVerifyFull
+	}
 	c.MinVersion = max(s.MinVersion, c.MinVersion)
 	if s.Certificate != nil {
 		c.Certificates = []tls.Certificate{*s.Certificate}

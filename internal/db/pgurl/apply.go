@@ -115,11 +115,6 @@ func Level(c *pgconn.Config) dburl.TLSLevel {
 	return level
 }
 
-// hasCA reports whether the configuration has CAs that replace those of the system.
-func hasCA(c *pgconn.Config) bool {
-	return slices.ContainsFunc(hosts(c), func(h *pgconn.FallbackConfig) bool { return h.TLSConfig != nil && h.TLSConfig.RootCAs != nil })
-}
-
 func take(c *pgconn.Config, parameter string) string {
 	value := c.RuntimeParams[parameter]
 	delete(c.RuntimeParams, parameter)

@@ -135,20 +135,17 @@ func Translate(text string) string {
 			kept = append(kept, a.replace)
 		}
 	}
-	if os.Getenv("PGSSLMODE") == "no-verify" && !values.Has("sslmode") { // Heroku's advice for node-postgres
+	hasOwnMode := values.Get("sslmode")+values.Get("service")+os.Getenv("PGSERVICE") != ""
+	if os.Getenv("PGSSLMODE") == "no-verify" && !hasOwnMode { // Heroku's advice for node-postgres
 		kept = append(kept, "sslmode=require")
 	}
 	text = join(base, kept)
-	c, err := pgconn.ParseConfig(text) // the mode and the CA can also come from variables and files
-	if err != nil {
+	if least == dburl.TLSOptional {
 		return text
 	}
-	level := max(least, Level(c))
-	if level == dburl.TLSVerifyCA && !hasCA(c) { // a public CA signs for everybody
-		level = dburl.TLSVerifyFull
-	}
-	if level > Level(c) {
-		return join(base, append(kept, "sslmode="+sslModes[level]))
+	// The mode can also come from PGSSLMODE or a service file, and must not be lowered.
+	if c, err := pgconn.ParseConfig(text); err == nil && Level(c) < least {
+		return join(base, append(kept, "sslmode="+sslModes[least]))
 	}
 	return text
 }

@@ -130,7 +130,7 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	onlyTimers := f.Only(admin.Timer)
 	erasesTimers := len(f.States) == 0 || onlyTimers
 	result.timers, err = erasure.FindTimers(ctx, o.store, layout, f)
-	if errors.Is(err, timers.ErrDenied) && !erasesTimers { // they would only be counted
+	if errors.Is(err, timers.ErrDenied) && (!erasesTimers || lacksTimers(ctx, o)) {
 		result.timers, err = &erasure.Timers{}, nil
 	}
 	if err != nil {
@@ -167,6 +167,12 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 		err = e.planVacuum(ctx, file, result)
 	}
 	return plan, err
+}
+
+// lacksTimers reports whether the tables are known to be from before timers, so that none can exist.
+func lacksTimers(ctx context.Context, o *office) bool {
+	tables, err := o.db.Status(ctx)
+	return err == nil && slices.ContainsFunc(tables.Missing, func(name string) bool { return strings.HasSuffix(name, "_timers") })
 }
 
 // planVacuum decides whether the file is vacuumed. Other tables must keep their rowids, because the

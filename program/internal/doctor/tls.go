@@ -36,9 +36,14 @@ func tlsOf(connection string, d config.Database) []Finding {
 func tlsLevel(d config.Database) dburl.TLSLevel {
 	switch d.Kind {
 	case config.Postgres:
-		if c, err := pgconn.ParseConfig(d.URL.Reveal()); err == nil && c.TLSConfig != nil {
-			return pgurl.Level(c)
+		c, err := pgconn.ParseConfig(d.URL.Reveal())
+		if err != nil || c.TLSConfig == nil {
+			break
 		}
+		if level := pgurl.Level(c); level != dburl.TLSVerifyCA || c.TLSConfig.RootCAs != nil {
+			return level
+		}
+		return dburl.TLSVerifyFull // see dburl.TLSSettings.Apply
 	case config.MySQL:
 		if u, err := mysqlurl.Read(d.URL.Reveal()); err == nil && !u.AllowFallbackToPlaintext && u.Net != "unix" {
 			return dburl.TLSLevelOf(u.TLS)

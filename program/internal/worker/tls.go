@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -44,12 +45,12 @@ func (s start) secure(c *config.Config) error {
 	if err != nil {
 		return fmt.Errorf("TLS configuration: %w", err)
 	}
-	if c.Database, err = s.TLS.applyTo(c.Database, settings); err != nil {
+	if c.Database, err = withTLS(c.Database, settings); err != nil {
 		return err
 	}
 	if c.DirectDatabase.Kind != "" {
 		settings.ServerName = "" // that is the pooler's
-		c.DirectDatabase, err = s.TLS.applyTo(c.DirectDatabase, settings)
+		c.DirectDatabase, err = withTLS(c.DirectDatabase, settings)
 	}
 	return err
 }
@@ -64,7 +65,11 @@ func (o tlsOptions) settings() (dburl.TLSSettings, error) {
 	if s.MinVersion, ok = tlsVersions[o.MinVersion]; !ok {
 		return s, errors.New("the minimum version must be TLSv1.2 or TLSv1.3")
 	}
-	if o.CA != "" {
+	if o.PublicCA {
+		system, _ := x509.SystemCertPool() // a machine may have none
+		s.PublicRoots = cmp.Or(system, x509.NewCertPool())
+		s.PublicRoots.AppendCertsFromPEM([]byte(o.CA))
+	} else if o.CA != "" {
 		s.Roots = x509.NewCertPool()
 		if !s.Roots.AppendCertsFromPEM([]byte(o.CA)) {
 			return s, errors.New("ca has no certificate; give the content of a PEM file, not its path")
@@ -80,14 +85,12 @@ func (o tlsOptions) settings() (dburl.TLSSettings, error) {
 	return s, nil
 }
 
-// applyTo returns the database with the settings. Files that the URL names take precedence, because
+// withTLS returns the database with the settings. Files that the URL names take precedence, because
 // the relay may have another role than the application, with a certificate of its own.
-func (o tlsOptions) applyTo(d config.Database, settings dburl.TLSSettings) (config.Database, error) {
+func withTLS(d config.Database, settings dburl.TLSSettings) (config.Database, error) {
 	url := d.URL.Reveal()
 	if caParameter.MatchString(url) {
 		settings.Roots = nil
-	} else if settings.Level == dburl.TLSVerifyCA && (o.CA == "" || o.PublicCA) { // a public CA signs for everybody
-		settings.Level = dburl.TLSVerifyFull
 	}
 	if keyParameter.MatchString(url) {
 		settings.Certificate = nil

@@ -32,6 +32,8 @@ class PoolTLS(unittest.TestCase):
             (URL, psycopg_pool.ConnectionPool(f"{URL}?sslmode=verify-ca", open=False).connection),
             (URL, engine(with_psycopg, sslmode="verify-full").begin),
             (URL, sessionmaker(engine(f"{with_psycopg}?sslmode=verify-ca")).begin),
+            (URL, engine(with_psycopg, sslmode="require", sslrootcert="ca.pem").begin),
+            (f"{URL}?sslrootcert=ca.pem", engine(with_psycopg, sslmode="verify-full").begin),
             (mysql, engine(mysql, ssl={"ca": "ca.pem"}).begin),
             (mysql, engine(mysql, ssl_ca="ca.pem").begin),
             (mysql, engine(mysql, ssl=ssl.create_default_context()).begin),
@@ -44,13 +46,17 @@ class PoolTLS(unittest.TestCase):
         async def handler(tx, message):
             pass
 
-        async def start(option, query=""):
-            pool = asyncpg.create_pool(URL, ssl=option)
+        async def start(option, query="", dsn=URL):
+            pool = asyncpg.create_pool(dsn, ssl=option)
             await postrider.aio.work(handler, database_url=URL + query, transaction=pool.acquire, once=True)
 
         for option in (True, "verify-full", ssl.create_default_context()):
             with self.assertRaisesRegex(TypeError, REFUSED):
                 asyncio.run(start(option))
+        with self.assertRaisesRegex(TypeError, REFUSED):
+            asyncio.run(start(None, dsn=f"{URL}?sslmode=verify-full"))
+        with self.assertRaisesRegex(postrider.WorkerError, "cannot connect"):  # a socket needs no TLS
+            asyncio.run(start(True, "?host=/nonexistent"))
 
         trusting = ssl.create_default_context()
         trusting.check_hostname, trusting.verify_mode = False, ssl.CERT_NONE
