@@ -147,13 +147,23 @@ func TestALoginEndsInAllTabs(t *testing.T) {
 	}
 }
 
-func TestDashboardsOnOneHostKeepTheirLogins(t *testing.T) {
-	one, other := start(t, Config{Access: tokens}), start(t, Config{Access: Access{Token: "another-long-token"}})
-	cookies := logIn(one, tokens.Token, "Host", "localhost:8090") + "; " + logIn(other, "another-long-token", "Host", "localhost:8091")
-	for host, d := range map[string]*Dashboard{"localhost:8090": one, "localhost:8091": other} {
-		if got := rights(t, d, "Host", host, "Cookie", cookies); got != "GET POST" {
-			t.Errorf("%s: may %q", host, got)
-		}
+// A balancer may send each replica its own address as the host.
+func TestALoginWorksOnEachReplica(t *testing.T) {
+	one, other := start(t, Config{Access: tokens}), start(t, Config{Access: tokens})
+	login := ask(one, "POST /login name=anna&token="+tokens.Token, "Host", "10.0.0.1:8090")
+	cookie, _, _ := strings.Cut(login.Header().Get("Set-Cookie"), ";")
+	if got := rights(t, other, "Host", "10.0.0.2:8090", "Cookie", cookie); got != "GET POST" {
+		t.Errorf("may %q", got)
+	}
+}
+
+func TestAProxyThatChangesTheHostIsExplained(t *testing.T) {
+	d, login := start(t, Config{Access: tokens}), "POST /login name=anna&token="+tokens.Token
+	if w := ask(d, login, "Origin", "http://ops.example"); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "proxy_set_header Host") {
+		t.Errorf("status %d: %s", w.Code, w.Body)
+	}
+	if w := ask(d, login, "Origin", "http://ops.example", "Host", "ops.example"); w.Code != http.StatusSeeOther {
+		t.Errorf("with the advice, status %d: %s", w.Code, w.Body)
 	}
 }
 

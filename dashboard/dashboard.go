@@ -50,7 +50,7 @@ type Config struct {
 	// HidePayloads names routes, or is "*" for all messages. The dashboard shows neither the payload
 	// nor the header values of a message with a topic of these routes, nor a handler's error or a webhook's
 	// response for it. A message stays hidden when its topic is later removed from the route. With any
-	// route, the payloads and header values of all timers are hidden.
+	// route, the payloads, header values and errors of all timers are hidden.
 	HidePayloads []string
 	// MaxAge is how long a message may wait before that is a problem. The default is
 	// admin.DefaultMaxAge, 1 minute.
@@ -127,7 +127,12 @@ func New(c Config) (*Dashboard, error) {
 		d.addPages(mux)
 		d.addAPI(mux)
 	}
-	d.handler = http.NewCrossOriginProtection().Handler(mux)
+	protection := http.NewCrossOriginProtection()
+	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "refused a cross-origin request. If you came through a proxy, let it use HTTPS, "+
+			"or pass the host on. In nginx: proxy_set_header Host $http_host;", http.StatusForbidden)
+	}))
+	d.handler = protection.Handler(mux)
 	return d, nil
 }
 

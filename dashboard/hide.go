@@ -125,9 +125,7 @@ func (s hidingStore) hideInAudit(entries []admin.Entry) {
 			continue
 		}
 		f := *entries[i].Filter
-		if f.CauseText = ""; f.Error != "" {
-			f.Error = adminview.Hidden
-		}
+		f.Error, f.CauseText = adminview.Hide(f.Error), ""
 		entries[i].Filter = &f
 	}
 }
@@ -182,12 +180,12 @@ func (t hidingTimers) Delete(ctx context.Context, list []timers.Timer, entry *ad
 // route until it fires, and nothing records which routes had its topic when it was set.
 const timersHidden = "This dashboard is configured to hide payloads, which includes those of all timers."
 
-// Scan leaves out hidden payloads and headers, so that no filter on them finds the timer.
+// Scan leaves out hidden payloads, headers and errors, so that no filter on them finds the timer.
 func (t hidingTimers) Scan(ctx context.Context, q timers.Query) ([]timers.Timer, error) {
 	rows, err := inTurn(ctx, t.store.limitedStore, func() ([]timers.Timer, error) { return t.table.Scan(ctx, q) })
 	if len(t.store.routes) > 0 {
 		for i := range rows {
-			rows[i].Payload, rows[i].Headers = nil, nil
+			rows[i].Payload, rows[i].Headers, rows[i].Error = nil, nil, adminview.Hide(rows[i].Error)
 		}
 	}
 	return rows, err

@@ -181,6 +181,7 @@ func TestNoPageOrEndpointShowsHiddenContent(t *testing.T) {
 func TestNoSearchFindsAHiddenError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, _ := withMarkers(t, []string{"r"})
+		shows(t, d, "GET /messages?error="+inError, "hide some errors")
 		for _, search := range []string{"messages?error=", "failures?error="} {
 			lacks(t, d, "GET /api/v1/"+search+inError, `"route":"h"`)
 			shows(t, d, "GET /api/v1/"+search+"422", `"route":"r"`)

@@ -30,21 +30,21 @@ func sign(token, text string) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// cookieName differs between addresses and outboxes, because browsers share cookies between the ports of a host.
-func (d *Dashboard) cookieName(r *http.Request) string {
-	return fmt.Sprintf("postrider_%08x", crc32.ChecksumIEEE([]byte(r.Host+" "+d.config.Name)))
+// cookieName differs between outboxes, because browsers share cookies between the ports of a host.
+func (d *Dashboard) cookieName() string {
+	return fmt.Sprintf("postrider_%08x", crc32.ChecksumIEEE([]byte(d.config.Name)))
 }
 
 // setCookie gives no path, so the browser takes the dashboard's folder (RFC 6265, section 5.1.4).
 func (d *Dashboard) setCookie(w http.ResponseWriter, r *http.Request, value string, lasts time.Duration) {
 	http.SetCookie(w, &http.Cookie{
-		Name: d.cookieName(r), Value: value, MaxAge: int(lasts.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Name: d.cookieName(), Value: value, MaxAge: int(lasts.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:"),
 	})
 }
 
 func (d *Dashboard) fromCookie(r *http.Request) (User, bool) {
-	cookie, err := r.Cookie(d.cookieName(r))
+	cookie, err := r.Cookie(d.cookieName())
 	if err != nil {
 		return User{}, false
 	}
@@ -61,7 +61,7 @@ func (d *Dashboard) fromCookie(r *http.Request) (User, bool) {
 // endLogin makes this process refuse the request's cookie, which also ends the live pages of other tabs.
 func (d *Dashboard) endLogin(r *http.Request) {
 	if _, ok := d.fromCookie(r); ok {
-		cookie, _ := r.Cookie(d.cookieName(r))
+		cookie, _ := r.Cookie(d.cookieName())
 		d.ended.Store(cookie.Value, true)
 		time.AfterFunc(loginLasts, func() { d.ended.Delete(cookie.Value) })
 	}

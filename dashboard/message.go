@@ -85,9 +85,8 @@ func (m *message) hide(routes *admin.Status) {
 	}
 	m.Payload, m.PayloadText, m.Headers = []byte{}, nil, names
 	for i := range m.Routes {
-		if r := &m.Routes[i]; r.State != admin.Timer {
-			r.Error = adminview.HideError(routes.Route(r.Route), r.Error)
-		}
+		r := &m.Routes[i]
+		r.Error = adminview.HideError(routes.Route(r.Route), r.Error)
 	}
 	for i := range m.History.Attempts {
 		a := &m.History.Attempts[i]

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"context"
 	"net/http"
 	"regexp"
 	"strings"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -131,6 +134,41 @@ func TestHiddenPayloadsIncludeThoseOfTimers(t *testing.T) {
 					t.Errorf("%s has status %d", line, w.Code)
 				}
 			}
+		}
+	})
+}
+
+// brokenTimers is a store whose timers have failed with an error that quotes a payload.
+type brokenTimers struct{ *memstore.Admin }
+
+const quotingError = "cannot cast secret-of-anna"
+
+func (b brokenTimers) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
+	s, err := b.Admin.Status(ctx, o)
+	s.Timers.Broken, s.Timers.FirstBroken.Error = 1, quotingError
+	return s, err
+}
+
+func (b brokenTimers) Timers() any { return brokenTable{timers.TableOf[admin.Entry](b.Admin)} }
+
+type brokenTable struct{ timers.Table[admin.Entry] }
+
+func (b brokenTable) Scan(ctx context.Context, q timers.Query) ([]timers.Timer, error) {
+	rows, err := b.Table.Scan(ctx, q)
+	for i := range rows {
+		rows[i].Error = quotingError
+	}
+	return rows, err
+}
+
+func TestHiddenPayloadsIncludeTheErrorsOfTimers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		plain, anna, _ := withTimers(t, Config{})
+		store := brokenTimers{plain.config.Store.(*memstore.Admin)}
+		showing, hiding := start(t, Config{Store: store}), start(t, Config{Store: store, HidePayloads: []string{"payouts"}})
+		for _, page := range []string{"/", "/api/v1/status", "/messages?state=timer", "/api/v1/messages?state=timer", "/message?id=" + anna} {
+			shows(t, showing, "GET "+page, quotingError)
+			lacks(t, hiding, "GET "+page, quotingError)
 		}
 	})
 }

@@ -14,6 +14,14 @@ import (
 // Hidden replaces a text that could quote a payload or a header.
 const Hidden = "(hidden)"
 
+// Hide returns Hidden, unless the text is empty.
+func Hide(text string) string {
+	if text == "" {
+		return ""
+	}
+	return Hidden
+}
+
 // relaysWords finds the part of an error that says what the relay does with the message. Pages and actions
 // depend on it, and a handler has no say in it.
 var relaysWords = regexp.MustCompile(`^(?:` + stored.WaitsForTurn + `|` + stored.WaitsForDestination + `)[^:]*:? ?|` +
@@ -27,7 +35,7 @@ func HideError(route *admin.RouteStatus, text string) string {
 	}
 	kept := relaysWords.FindString(text)
 	switch {
-	case text == kept, text == coverage.DroppedError, stored.IsLeftCall(text):
+	case text == kept, text == coverage.DroppedError, text == coverage.WaitsError, stored.IsLeftCall(text):
 		return text
 	case kept == stored.PartlyCommitted:
 		return Hidden + "; " + kept
@@ -49,10 +57,12 @@ func sendsToBroker(route *admin.RouteStatus) bool {
 func HideInStatus(s *admin.Status) {
 	for _, b := range s.Backlogs {
 		for i := range b.Tenants {
-			if b.Tenants[i].Name != "" { // it is the value of a header
-				b.Tenants[i].Name = Hidden
-			}
+			b.Tenants[i].Name = Hide(b.Tenants[i].Name) // it is the value of a header
 		}
+	}
+	s.Timers.FirstBroken.Error = Hide(s.Timers.FirstBroken.Error) // a trigger's error can quote the timer's payload
+	for i := range s.Relays {
+		s.Relays[i].TimerError = Hide(s.Relays[i].TimerError)
 	}
 	for i := range s.Routes {
 		r := &s.Routes[i]

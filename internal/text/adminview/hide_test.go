@@ -25,6 +25,7 @@ func TestHideErrorKeepsOnlyTheWordsOfRelaysAndBrokers(t *testing.T) {
 		{"handler:h", stored.WaitsInBacklog, stored.WaitsInBacklog},
 		{"handler:h", stored.CallSucceeded, stored.CallSucceeded},
 		{"handler:h", coverage.DroppedError, coverage.DroppedError},
+		{"handler:h", coverage.WaitsError, coverage.WaitsError},
 		{"handler:h", "", ""},
 	} {
 		var route admin.RouteStatus
