@@ -52,11 +52,12 @@ export const hasSqlState = (error: unknown, ...states: string[]): boolean =>
  * wrapper is left out, because it adds only the statement and its parameters. See clients/PROTOCOL.md.
  */
 export function errorText(error: unknown): string {
-  const parts = causesOf(error).map((e, i, chain) => {
+  const chain = causesOf(error);
+  const parts = chain.map((e, i) => {
     const cause = chain[i + 1];
-    return cause && isOrmError(e) ? '' : ownText(e, cause?.message).trim().slice(0, 2000);
+    return cause && isOrmError(e) ? '' : ownText(e, cause).trim().slice(0, 2000);
   });
-  const [innermost, ...wrappers] = parts.filter((part) => part && part !== '…').reverse();
+  const [innermost, ...wrappers] = [...new Set(parts.reverse())].filter((part) => part && part !== '…');
   if (innermost) return [innermost, ...wrappers.map((part) => `(${part})`)].join(' ');
   return (typeof error === 'string' && error) || inspect(error);
 }
@@ -66,14 +67,16 @@ const appendix = /\n(?:params|sql| - detail): /;
 
 /** Knex and MikroORM write "statement - " before the server's message. A dash in quotes is part of a value. */
 const statementAndDash = /^(?:'[^']*'|"[^"]*"|[^'"])* - /;
-const statementWord = /\b(?:select|insert|update|delete|call)\b/i;
+const statement = /^\s*((select|with|call|insert\s+into|delete\s+from)\s|update\s.+\sset\s)/is;
 
-/** Returns the error's message without a statement and its parameters, and with "…" where it repeats its cause. */
-function ownText(e: DriverError, repeated: string | undefined): string {
-  const message = String(e.sqlMessage || e.originalMessage || e.message || e.code || '');
-  if (/^PrismaClient/.test(e.name ?? '')) return message.trim().split('\n\n').at(-1) as string; // after the arguments
-  const [text = ''] = (repeated ? message.replaceAll(repeated, '…') : message).split(appendix);
-  return e.severity ? text.replace(statementAndDash, (head) => (statementWord.test(head) ? '' : head)) : text;
+/** Returns the error's message without a statement and its parameters, and with "…" where it repeats its cause's. */
+export function ownText(e: DriverError, cause?: DriverError): string {
+  let message = String(e.sqlMessage || e.originalMessage || e.message || e.code || '');
+  if (/^PrismaClient(Validation|KnownRequest)/.test(e.name ?? '')) return message.trim().split('\n\n').at(-1) as string; // after the arguments
+  if (cause?.message && ownText(cause) !== cause.message) message = message.replaceAll(cause.message, '…');
+  const [text = ''] = message.split(appendix);
+  const isOfLibrary = e.severity !== undefined || /Exception$/.test(e.name ?? ''); // MikroORM's names
+  return isOfLibrary ? text.replace(statementAndDash, (head) => (statement.test(head) ? '' : head)) : text;
 }
 
 // The server is unreachable, shutting down, full or read-only, or rejects the login. See "PostgreSQL

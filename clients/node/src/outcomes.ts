@@ -1,6 +1,6 @@
 // Errors with which a handler chooses what happens to its message.
 
-import { errorText } from './errors.js';
+import { causesOf, errorText, ownText } from './errors.js';
 import { refuse } from './message.js';
 
 /** The outcome of a delivery. clients/PROTOCOL.md defines the values. */
@@ -57,5 +57,9 @@ export class UnavailableError extends Error {
 /** Returns the outcome that the error asks for, if any. */
 export function requestedBy(error: unknown): Result | undefined {
   const result = (error as { [mark]?: Result } | undefined)?.[mark];
-  return result && { ...result, error: errorText(error) };
+  if (!result) return undefined;
+  // The handler chose these words. A cause is added only if they repeated it, with its statement.
+  const [own = {}, cause] = causesOf(error);
+  const words = ownText(own, cause);
+  return { ...result, error: words === ownText(own) ? words : errorText(error) };
 }

@@ -46,6 +46,9 @@ async function casesOnPostgres() {
     'without its cause': [wrapping((e) => new PermanentError(e.message)), `Failed query: ${insert}($1)`],
     'the server quotes the value': [(id) => db.knex.raw('SELECT ?::int', [id]), 'invalid input syntax for type integer: "…"'],
     'a dash of the server': [() => pool.query("DO $$ BEGIN RAISE 'no credit - call us'; END $$"), 'no credit - call us'],
+    'a verb of the server': [() => pool.query("DO $$ BEGIN RAISE 'Cannot delete a shipped order - 42'; END $$"), 'Cannot delete a shipped order - 42'],
+    'a short cause': [() => Promise.reject(new Error('order 4041: 404', { cause: new Error('404') })), '404 (order 4041: 404)'],
+    'chosen words': [(id) => Promise.reject(new PermanentError('invalid address', { cause: new Error(id) })), 'invalid address'],
     'lines of the application': [() => Promise.reject(new Error('update failed - twice\nask Bob')), 'update failed - twice\nask Bob'],
   };
 }

@@ -16,9 +16,12 @@ var quotedValues = []struct {
 	marker, replacement string
 	pattern             *regexp.Regexp
 }{
-	// PostgreSQL. What follows is pgx's SQLSTATE, or a client's wrapping error.
-	{`: "`, `$1"…"$2`, regexp.MustCompile(
-		`(?s)((?:invalid input (?:syntax|value) for [^:]+|malformed \w+ literal|value out of range): )".*?(?:"( \()|$)`)},
+	// PostgreSQL. What follows is pgx's SQLSTATE, or the text of another error.
+	{`: "`, `$1"…"$2$3`, regexp.MustCompile(
+		`(?s)((?:invalid input (?:syntax|value) for [^:]+|malformed \w+ literal|value out of range): )"(?:.*?"( \()|.*"(: [^"]*$)|.*)`)},
+	{`" is out of range`, `value "…"$1`, regexp.MustCompile(`value "[^"]*"( is out of range)`)},
+	// pgx.
+	{`unable to encode `, `$1…$2`, regexp.MustCompile(`(?s)(unable to encode ).*( into \w+ format)`)},
 	// MySQL and MariaDB.
 	{` '`, `$1'…'$2`, regexp.MustCompile(
 		`(?s)(Duplicate entry |[Ii]ncorrect \w+ value: |syntax to use near )'.*?(?:'( for key | for column | at line | \()|$)`)},

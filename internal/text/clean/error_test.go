@@ -10,6 +10,8 @@ func TestErrorTextLacksTheValuesThatAServerQuotes(t *testing.T) {
 	for _, want := range []string{
 		`bill: ERROR: invalid input syntax for type uuid: "…" (SQLSTATE 22P02)`,
 		`invalid input value for enum "Plan": "…" (cannot bill)`,
+		`pq: invalid input syntax for type uuid: "…": order 7 was charged`,
+		`failed to encode args[0]: unable to encode … into binary format for int4 (OID 23): cannot find encode plan`,
 		`malformed array literal: "…"`,
 		`date/time field value out of range: "…"`,
 		`Error 1062 (23000): Duplicate entry '…' for key 'users.name'`,
@@ -24,5 +26,12 @@ func TestErrorTextLacksTheValuesThatAServerQuotes(t *testing.T) {
 				t.Errorf("got %.200q, want %q", got, want)
 			}
 		}
+	}
+}
+
+func TestErrorTextLacksANumberThatIsOutOfRange(t *testing.T) {
+	got := ErrorText(errors.New(`value "4111111111111111" is out of range for type integer`))
+	if got != `value "…" is out of range for type integer` {
+		t.Errorf("got %q", got)
 	}
 }

@@ -1,6 +1,5 @@
 """Looks after what a call uses besides its `tx`: Flask's application context, and other SQLAlchemy sessions."""
 
-import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -8,7 +7,7 @@ from typing import Any
 from . import _other_sessions
 from ._drivers import is_instance
 from ._errors import PermanentError
-from ._flask_context import FlaskContext
+from ._flask_context import FlaskContext, Teardown
 from ._handler import Kind
 from ._options import HandlerConfig
 from ._relay import log
@@ -34,7 +33,7 @@ class Ambient:
     def __init__(self, handler: HandlerConfig) -> None:
         self.handler = handler
         self.error: BaseException | None = None  # for teardown, even if the transaction swallows it
-        self.teardowns: list[asyncio.Task[None]] = []  # the async worker awaits them
+        self.teardowns: list[Teardown] = []  # the async worker awaits them
         self.flask = FlaskContext(self.teardowns)
         self.may_tear_down_early = True  # before the transaction ends
         self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned

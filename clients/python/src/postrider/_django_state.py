@@ -2,8 +2,8 @@
 
 import sys
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager, suppress
 
 _thread = threading.local()
 
@@ -23,6 +23,22 @@ def release_connections(*, exiting: bool = False) -> None:
                 connection.close()
             else:
                 connection.close_if_unusable_or_obsolete()
+
+
+@asynccontextmanager
+async def own_thread() -> AsyncIterator[None]:
+    """Give an async call's ORM queries a thread and connections of their own, as Django's ASGIHandler does."""
+    if not _is_configured():
+        yield
+        return
+    from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
+
+    async with ThreadSensitiveContext() as context:
+        try:
+            yield
+        finally:
+            if context in SyncToAsync.context_to_thread_executor:  # the call has used the thread
+                await sync_to_async(release_connections)(exiting=True)
 
 
 @contextmanager

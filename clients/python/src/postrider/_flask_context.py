@@ -8,8 +8,7 @@ https://flask-sqlalchemy.readthedocs.io/en/stable/contexts/
 import asyncio
 import inspect
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
@@ -26,12 +25,14 @@ _CALLERS_CHANGES = (
     "commit before work(), and let handlers load the objects that they change (see docs/guide/flask.md)"
 )
 
+Teardown = Callable[[], Awaitable[None]]
+
 
 class FlaskContext:
     """It does nothing if the caller has no application context."""
 
-    def __init__(self, teardowns: list[asyncio.Task[None]]) -> None:
-        self.teardowns = teardowns  # gets the task of a teardown that runs in the event loop
+    def __init__(self, teardowns: list[Teardown]) -> None:
+        self.teardowns = teardowns  # gets those that the call's task has to await
         self.callers = _current()
         self.context: Any = None
         self.inherited: dict[str, object] = {}
@@ -71,7 +72,7 @@ class FlaskContext:
         _make_current(context)  # the handler may have pushed another, and left it
         if _must_await(context):
             if asyncio._get_running_loop():
-                self.teardowns.append(asyncio.create_task(_tear_down(context, error)))
+                self.teardowns.append(partial(_tear_down, context, error))
             else:
                 asyncio.run(_tear_down(context, error))
             _make_current(self.callers)
@@ -85,20 +86,8 @@ class FlaskContext:
                 db_session.close()  # Flask skips the remaining functions, such as that of Flask-SQLAlchemy
 
 
-@contextmanager
-def restoring_globals() -> Iterator[None]:
-    """Undo a call's changes of `g`. This is for tests, whose calls need the test's context, because of its session."""
-    values = vars(context.g) if (context := _current()) else {}
-    before = values.copy()
-    try:
-        yield
-    finally:
-        sessions = {name: values[name] for name in _SESSIONS if name in values}
-        values.clear()
-        values.update(before | sessions)
-
-
 async def _tear_down(context: Any, error: BaseException | None) -> None:
+    _make_current(context)
     try:
         if _is_quart(context):
             await context.app.do_teardown_appcontext(error)

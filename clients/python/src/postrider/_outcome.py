@@ -6,6 +6,7 @@ from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
+from ._drivers import is_instance
 from ._errors import PermanentError, Snooze, UnavailableError
 from ._outage import causes_of, exceeded_setting, is_lock_conflict, is_outage, is_pool_timeout
 
@@ -14,8 +15,8 @@ _MAX_SNOOZE = timedelta(days=3650)
 
 # Drivers and ORMs append the statement, its parameters or the failing row in lines with these labels.
 _APPENDIX = re.compile(r"(\n|\\n)(\[SQL|\[parameters|DETAIL|CONTEXT|QUERY|LINE \d+): ")
-# The errors with which these wrap another add only the statement and its parameters.
-_WRAPPING_MODULES = ("sqlalchemy.", "asyncpg.", "django.db.utils")
+# asyncpg repeats an argument that it cannot encode.
+_ARGUMENT = re.compile(r"(query argument \$\d+|invalid UUID):? .*", re.DOTALL)
 
 Result = dict[str, Any]
 
@@ -94,15 +95,26 @@ def _result(outcome: str, text: str) -> Result:
 def _describe(error: BaseException) -> str:
     """Return the innermost cause, followed by each error that wraps it in parentheses. See clients/PROTOCOL.md."""
     parts: list[str] = []
-    inner_message = ""
+    inner = ""
     for cause in reversed(list(causes_of(error))):
         text = "".join(traceback.format_exception_only(cause)).strip().removeprefix("postrider._errors.")
         name, colon, message = text.partition(": ")
-        own = message.replace(inner_message, "…") if inner_message else message
-        own = name + colon + _APPENDIX.split(own)[0]
+        own = message if _without_values(inner) == inner else message.replace(inner, "…")
+        if isinstance(cause, PermanentError | UnavailableError) and own == message:  # the handler chose these words
+            parts.clear()
         if not parts:
-            parts.append(own)
-        elif not type(cause).__module__.startswith(_WRAPPING_MODULES):
-            parts.append(f"({own})")
-        inner_message = message
+            parts.append(name + colon + _without_values(own))
+        elif not _is_orm_wrapper(cause):
+            parts.append(f"({name}{colon}{_without_values(own)})")
+        inner = message
     return " ".join(parts)
+
+
+def _without_values(message: str) -> str:
+    return _ARGUMENT.sub(r"\1", _APPENDIX.split(message)[0])
+
+
+def _is_orm_wrapper(error: BaseException) -> bool:
+    """Whether it adds only the statement and its parameters to its cause."""
+    is_renamed = type(error).__module__.startswith(("sqlalchemy.dialects.", "django.db.utils"))
+    return is_renamed or is_instance(error, "sqlalchemy.exc", "StatementError")

@@ -124,7 +124,7 @@ class _ThreadWorker(Worker):
         function()
 
     def in_context(self, job: Job) -> Job:
-        return partial(self.context.copy().run, job)
+        return partial(self.copy_context().run, job)
 
     def start(self, route: Route, attempt: Attempt) -> None:
         self.threads.submit(self.in_context(partial(self.serve, route, attempt)))

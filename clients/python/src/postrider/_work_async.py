@@ -10,7 +10,7 @@ from functools import partial
 from types import FrameType
 from typing import Any, Unpack
 
-from . import _awaited, _pools, _signals
+from . import _awaited, _django_state, _pools, _signals
 from ._attempt import Attempt, State
 from ._drivers import AsyncTx
 from ._handler import Handler
@@ -93,7 +93,7 @@ class _TaskWorker(Worker):
             self.loop.call_soon_threadsafe(function)
 
     def spawn(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        task = self.context.copy().run(self.loop.create_task, coroutine)
+        task = self.copy_context().run(self.loop.create_task, coroutine)
         self.tasks.add(task)
         task.add_done_callback(self.tasks.discard)
         return task
@@ -106,8 +106,10 @@ class _TaskWorker(Worker):
         task.add_done_callback(lambda _: self.task_of.pop(attempt))
 
     async def serve(self, route: Route, attempt: Attempt) -> None:
-        await attempt.run_async()
-        await asyncio.gather(*attempt.ambient.teardowns)
+        async with _django_state.own_thread():
+            await attempt.run_async()
+            for tear_down in attempt.ambient.teardowns:  # in this task, to which a session can be scoped
+                await tear_down()
         if attempt.state is State.ABANDONED:
             route.abandoned.discard(attempt)
         else:

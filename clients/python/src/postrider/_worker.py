@@ -5,7 +5,7 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from contextvars import copy_context
+from contextvars import Context, copy_context
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import dropwhile
@@ -109,6 +109,14 @@ class Worker:
         self.claim_function = ClaimFunction(config.schema)
         self.copies = _awaited.Copies()
         self.relay = Relay(_binary.find(config.binary), config, self.deliver, self.schedule)
+
+    def copy_context(self) -> Context:
+        """Return a copy of the caller's context variables."""
+        context = self.context.copy()
+        for variable, value in self.context.items():
+            if variable.name == "asgiref.local" and isinstance(value, dict):  # before 3.9, asgiref changes it in place
+                context.run(variable.set, value.copy())
+        return context
 
     def schedule(self, function: Callable[[], object]) -> None:
         """Run the function where handlers are dispatched."""

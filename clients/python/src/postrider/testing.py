@@ -12,7 +12,6 @@ from . import _constraints, _sql, _timers, aio
 from ._backlog import Backlog, Clock, Delivery
 from ._driver_choice import driver_of
 from ._drivers import AsyncTx, Driver, Tx
-from ._flask_context import restoring_globals
 from ._handler import Handler, Kind, call, call_async
 from ._message import Received, continue_trace
 from ._options import handler_list
@@ -44,7 +43,7 @@ def drain(
     A handler's exception undoes its transaction and propagates. With `failures` it is retried instead, and the
     exception of its last attempt is appended to that list. With `clock`, retries and snoozes wait until they are due.
 
-    Each call starts with the test's context variables and Flask's or Quart's `g`, and its changes of them are undone.
+    Each call starts with a copy of the test's context variables.
     Deferred constraints are checked after each call, except those that were violated before it.
     """
     given = handler_list(handlers, name, topics, handler)
@@ -59,7 +58,7 @@ def drain(
                 _fire(driver, timer, backlog.schema)
             _constraints.run(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
-                with backlog.settling(delivery), continue_trace(delivery.trace_headers), restoring_globals():
+                with backlog.settling(delivery), continue_trace(delivery.trace_headers):
                     handled += copy_context().run(_deliver, driver, tx, delivery, backlog.schema)
                 if delivery.handler.kind is Kind.WITHOUT_TX:  # its rows stay, so a retry could not succeed
                     _constraints.run(driver, _constraints.CHECK)
@@ -93,7 +92,7 @@ async def adrain(
                 await _fire_async(driver, timer, schema)
             await _constraints.run_async(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
-                with backlog.settling(delivery), continue_trace(delivery.trace_headers), restoring_globals():
+                with backlog.settling(delivery), continue_trace(delivery.trace_headers):
                     handled += await _in_copied_context(_deliver_async(driver, tx, delivery, schema))
                 if delivery.handler.kind is Kind.WITHOUT_TX:
                     await _constraints.run_async(driver, _constraints.CHECK)

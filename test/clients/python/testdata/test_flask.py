@@ -368,7 +368,7 @@ class Isolation(Case):
     def setUp(self):
         super().setUp()
         self.tenant, self.g = ContextVar("tenant", default=None), g
-        self.seen, self.torn_down = [], []
+        self.seen, self.torn_down, self.tasks = [], [], []
 
     def note(self):
         self.seen.append((self.tenant.get(), self.g.get("tenant"), self.g.get("shared")))
@@ -379,10 +379,13 @@ class Isolation(Case):
         self.g.tenant = message.key
 
     async def async_job(self, *arguments):
+        self.tasks.append(asyncio.current_task())
         self.job(arguments[-1])
 
     async def tear_down(self, error):
         await asyncio.sleep(0)
+        if self.tasks and "tenant" in self.g:  # after an async call
+            self.assertIn(asyncio.current_task(), self.tasks)
         self.torn_down.append((self.g.get("tenant"), self.g.get("shared")))
 
     def expect_isolation(self):
@@ -420,6 +423,17 @@ class Isolation(Case):
             self.work_async(self.topic.handle(self.name)(self.async_job), concurrency=1)
             self.expect_teardown()
 
+    def test_the_language_with_an_asgiref_that_changes_its_storage_in_place(self):
+        def job(message):
+            self.seen.append(storage.get()["language"])
+            storage.get()["language"] = "de"
+
+        storage = ContextVar("asgiref.local")  # as in its version 3.8
+        storage.set({"language": "en"})
+        self.send(2)
+        self.work(self.handler("handle", job), concurrency=1)
+        self.assertEqual(self.seen, ["en", "en"])
+
     def test_drain(self):
         for kind in "handle", "handle_without_tx":
             self.seen.clear()
@@ -428,7 +442,7 @@ class Isolation(Case):
                 for n in range(2):
                     self.topic.enqueue(connection, n, {})
                 drain(connection, self.handler(kind, self.job))
-                self.expect_isolation()
+                self.assertEqual([tenant for tenant, *_ in self.seen] + [self.tenant.get()], [None] * 3)
                 transaction.rollback()
 
     def test_adrain_with_a_session_of_the_tests_task(self):
@@ -438,7 +452,7 @@ class Isolation(Case):
                 for n in range(2):
                     await postrider.aio.enqueue(session, postrider.Message(self.name, {}, key=n))
                 await adrain(session, self.topic.handle(self.name)(self.async_job))
-                self.expect_isolation()
+                self.assertEqual([tenant for tenant, *_ in self.seen] + [self.tenant.get()], [None] * 3)
                 await transaction.rollback()
 
         async_engine = create_async_engine(ASYNC_URL, poolclass=sqlalchemy.NullPool)

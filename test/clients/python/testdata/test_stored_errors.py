@@ -1,6 +1,7 @@
 """What a relay stores of each library's errors."""
 
 import asyncio
+import copy
 import json
 import os
 import subprocess
@@ -88,6 +89,13 @@ def wrapping(wrap, *, has_cause=True):
     return fail
 
 
+def raising(error, cause_of):
+    def fail(street):
+        raise copy.copy(error) from cause_of(street)
+
+    return fail
+
+
 # A function that fails for a customer, and the end of the text that is stored for all of them.
 CASES = {
     "psycopg": (with_driver(psycopg), OF_PSYCOPG),
@@ -95,7 +103,8 @@ CASES = {
     "the server quotes the statement": (with_driver(psycopg2, "SELECT nope, %s"), 'column "nope" does not exist'),
     "the server quotes the value": (with_driver(psycopg, "SELECT %s::int"), 'syntax for type integer: "…"'),
     "asyncpg": (with_asyncpg(INSERT % "$1"), OF_ASYNCPG),
-    "asyncpg refuses the value": (with_asyncpg("SELECT $1::int"), "object cannot be interpreted as an integer"),
+    "asyncpg refuses the value": (with_asyncpg("SELECT $1::int"), "invalid input for query argument $1)"),
+    "asyncpg refuses a UUID": (with_asyncpg("SELECT $1::uuid"), "invalid input for query argument $1)"),
     "django": (lambda street: connections["admin"].cursor().execute(INSERT, [street]), OF_PSYCOPG),
     "session": (with_session, OF_PSYCOPG),
     "failed session": (with_failed_session, CAUSE),
@@ -105,6 +114,9 @@ CASES = {
         wrapping(lambda error: postrider.PermanentError(f"cannot bill: {error}")),
         f"{OF_PSYCOPG} (PermanentError: cannot bill: …)",
     ),
+    "chosen words": (raising(postrider.PermanentError("invalid address"), ValueError), "invalid address"),
+    "a short cause": (raising(ValueError("order 1041"), lambda _: KeyError(1)), "KeyError: 1 (ValueError: order 1041)"),
+    "not mapped": (lambda _: orm.Session(engine).add({}), "Class 'builtins.dict' is not mapped)"),
     "without its cause": (wrapping(postrider.PermanentError, has_cause=False), CAUSE),
 }
 

@@ -18,6 +18,7 @@ from pathlib import Path
 from unittest import mock
 from uuid import uuid4
 
+from asgiref.sync import sync_to_async
 from django.db import connections, transaction
 from django.test import override_settings
 from drivers import MYSQL, admin
@@ -26,6 +27,7 @@ from test_hangs import Misbehaving
 from test_worker import KINDS, MAIN, URL, execute, setUpModule  # noqa: F401 (unittest calls setUpModule)
 
 import postrider
+import postrider.aio
 from postrider import Message, Topic, WorkerError, _sql
 from postrider._driver_choice import driver_of
 from postrider.django import database_url
@@ -246,6 +248,26 @@ class Calls(unittest.TestCase):
             self.assertEqual(len(w.seen), 1)
             w.proceed.set()
             w.until(lambda: w.inbox() == 2)
+
+    def test_an_async_call_has_its_own_connection_of_django(self):
+        topic, seen, used = new_topic(), [], []
+
+        def set_tenant():
+            with connections["admin"].cursor() as cursor:
+                cursor.execute("SELECT current_setting('shop.tenant', true)")
+                seen.append(cursor.fetchone()[0])
+                cursor.execute("SET shop.tenant = 'anna'")
+            used.append(connections["admin"].connection)
+
+        @topic.handle_without_tx(topic.name)
+        async def handler(message):
+            await sync_to_async(set_tenant)()
+
+        with transaction.atomic(using="admin"):
+            for _ in range(2):
+                topic.enqueue(connections["admin"], "k", Step("a"))
+        asyncio.run(postrider.aio.work(handler, database_url=URL, once=True))
+        self.assertEqual((seen, [connection.closed for connection in used]), ([None, None], [True, True]))
 
     def test_django_connects_only_on_use_commits_at_once_and_replaces_a_stale_connection(self):
         self.enterContext(mock.patch.dict(connections.settings["admin"], CONN_MAX_AGE=None))
