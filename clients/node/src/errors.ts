@@ -54,8 +54,8 @@ export const hasSqlState = (error: unknown, ...states: string[]): boolean =>
 export function errorText(error: unknown): string {
   const chain = causesOf(error);
   const parts = chain.map((e, i) => {
-    const cause = chain[i + 1];
-    return cause && isOrmError(e) ? '' : ownText(e, cause).trim().slice(0, 2000);
+    const causes = chain.slice(i + 1);
+    return causes.length > 0 && isOrmError(e) ? '' : ownText(e, causes).trim().slice(0, 2000);
   });
   const [innermost, ...wrappers] = [...new Set(parts.reverse())].filter((part) => part && part !== '…');
   if (innermost) return [innermost, ...wrappers.map((part) => `(${part})`)].join(' ');
@@ -69,11 +69,13 @@ const appendix = /\n(?:params|sql| - detail): /;
 const statementAndDash = /^(?:'[^']*'|"[^"]*"|[^'"])* - /;
 const statement = /^\s*((select|with|call|insert\s+into|delete\s+from)\s|update\s.+\sset\s)/is;
 
-/** Returns the error's message without a statement and its parameters, and with "…" where it repeats its cause's. */
-export function ownText(e: DriverError, cause?: DriverError): string {
+/** Returns the error's message without a statement and its parameters, and with "…" where it repeats such a cause. */
+export function ownText(e: DriverError, causes: DriverError[] = []): string {
   let message = String(e.sqlMessage || e.originalMessage || e.message || e.code || '');
   if (/^PrismaClient(Validation|KnownRequest)/.test(e.name ?? '')) return message.trim().split('\n\n').at(-1) as string; // after the arguments
-  if (cause?.message && ownText(cause) !== cause.message) message = message.replaceAll(cause.message, '…');
+  for (const cause of causes) {
+    if (cause.message && ownText(cause) !== cause.message) message = message.replaceAll(cause.message, '…');
+  }
   const [text = ''] = message.split(appendix);
   const isOfLibrary = e.severity !== undefined || /Exception$/.test(e.name ?? ''); // MikroORM's names
   return isOfLibrary ? text.replace(statementAndDash, (head) => (statement.test(head) ? '' : head)) : text;

@@ -59,7 +59,7 @@ export function requestedBy(error: unknown): Result | undefined {
   const result = (error as { [mark]?: Result } | undefined)?.[mark];
   if (!result) return undefined;
   // The handler chose these words. A cause is added only if they repeated it, with its statement.
-  const [own = {}, cause] = causesOf(error);
-  const words = ownText(own, cause);
+  const [own = {}, ...causes] = causesOf(error);
+  const words = ownText(own, causes);
   return { ...result, error: words === ownText(own) ? words : errorText(error) };
 }

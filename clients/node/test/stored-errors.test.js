@@ -58,10 +58,12 @@ async function casesOnMysql() {
   const orm = await require('@mikro-orm/mysql').MikroORM.init({ clientUrl: url, discovery: { warnWhenNoEntities: false }, ensureDatabase: false });
   closers.push(() => knex.destroy(), () => orm.close());
   const cause = /^(Check constraint 'deliverable' is violated|CONSTRAINT `deliverable` failed)/;
+  const wrap = (words) => (e) => Promise.reject(new PermanentError(`${words}: ${e.message}`, { cause: e }));
   const twice = (id) => pool.query('INSERT INTO orders (name) VALUES (?), (?)', [id.slice(0, 50), id.slice(0, 50)]);
   return {
     knex: [(id) => knex('orders').insert({ id }), cause],
     'mikro-orm': [(id) => orm.em.execute('INSERT INTO orders (id) VALUES (?)', [id]), cause],
+    'wrapped twice': [(id) => knex('orders').insert({ id }).catch(wrap('cannot save')).catch(wrap('cannot bill')), cause],
     duplicate: [twice, /^Duplicate entry '…' for key '(orders.)?name'$/],
     'wrong type': [(id) => pool.query('INSERT INTO orders (n) VALUES (?)', [id]), /^Incorrect integer value: '…' for column/],
     syntax: [(id) => pool.query('INSERT INTO orders (id) VALU (?)', [id]), /^You have an error .* near '…' at line 1$/],

@@ -33,7 +33,7 @@ class Ambient:
     def __init__(self, handler: HandlerConfig) -> None:
         self.handler = handler
         self.error: BaseException | None = None  # for teardown, even if the transaction swallows it
-        self.teardowns: list[Teardown] = []  # the async worker awaits them
+        self.teardowns: list[Teardown] = []  # for `tear_down`
         self.flask = FlaskContext(self.teardowns)
         self.may_tear_down_early = True  # before the transaction ends
         self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
@@ -53,6 +53,11 @@ class Ambient:
         still_open = [other for other in self.uncommitted if not other.is_ended]
         context.pop(self.error)
         self.has_lost_writes = _any_rolled_back(still_open)
+
+    async def tear_down(self) -> None:
+        """Run the async teardown functions that are due. Call it in the call's task, to which a session may belong."""
+        while self.teardowns:
+            await self.teardowns.pop(0)()
 
     def begin(self, transaction: Any) -> Any:
         """Return the context manager of `transaction`, and note whether teardown could interfere with it.

@@ -164,6 +164,7 @@ class Attempt:
                             await tx.commit()
         except (Exception, asyncio.CancelledError, SystemExit) as error:
             self.error = self.error or error
+        await self.ambient.tear_down()  # it may free the connection that the next step needs
 
     @contextmanager
     def keeping_error(self) -> Iterator[None]:
@@ -321,6 +322,7 @@ class Attempt:
         if self.may_have_session():
             with self.logging_survivor(), self.ambient.app_context():
                 await ask_async(self.transaction, self.termination())
+            await self.ambient.tear_down()
 
     def may_have_session(self) -> bool:
         if self.loan and not self.loan.has_session:

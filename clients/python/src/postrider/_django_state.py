@@ -5,6 +5,8 @@ import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 
+from ._django_settings import has_databases
+
 _thread = threading.local()
 
 
@@ -27,8 +29,9 @@ def release_connections(*, exiting: bool = False) -> None:
 
 @asynccontextmanager
 async def own_thread() -> AsyncIterator[None]:
-    """Give an async call's ORM queries a thread and connections of their own, as Django's ASGIHandler does."""
-    if not _is_configured():
+    """Give an async call's queries a thread and connections of their own, unless CONN_MAX_AGE allows their reuse."""
+    databases = sys.modules["django.db"].connections.settings.values() if has_databases() else []
+    if all(database["CONN_MAX_AGE"] != 0 for database in databases):
         yield
         return
     from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async

@@ -72,9 +72,9 @@ class FlaskContext:
         _make_current(context)  # the handler may have pushed another, and left it
         if _must_await(context):
             if asyncio._get_running_loop():
-                self.teardowns.append(partial(_tear_down, context, error))
+                self.teardowns.append(partial(_tear_down, context, error, self.callers))
             else:
-                asyncio.run(_tear_down(context, error))
+                asyncio.run(_tear_down(context, error, self.callers))
             _make_current(self.callers)
             return
         db_session = _db_session(context.app)
@@ -86,7 +86,7 @@ class FlaskContext:
                 db_session.close()  # Flask skips the remaining functions, such as that of Flask-SQLAlchemy
 
 
-async def _tear_down(context: Any, error: BaseException | None) -> None:
+async def _tear_down(context: Any, error: BaseException | None, callers: Any) -> None:
     _make_current(context)
     try:
         if _is_quart(context):
@@ -97,6 +97,8 @@ async def _tear_down(context: Any, error: BaseException | None) -> None:
                     await result
     except Exception:
         log.exception(_TEARDOWN_FAILED)
+    finally:
+        _make_current(callers)
 
 
 def _current() -> Any:

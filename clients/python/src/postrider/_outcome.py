@@ -16,7 +16,7 @@ _MAX_SNOOZE = timedelta(days=3650)
 # Drivers and ORMs append the statement, its parameters or the failing row in lines with these labels.
 _APPENDIX = re.compile(r"(\n|\\n)(\[SQL|\[parameters|DETAIL|CONTEXT|QUERY|LINE \d+): ")
 # asyncpg repeats an argument that it cannot encode.
-_ARGUMENT = re.compile(r"(query argument \$\d+|invalid UUID):? .*", re.DOTALL)
+_ARGUMENT = re.compile(r"""(query argument \$\d+(?=: )|invalid UUID(?= ['"])).*""", re.DOTALL)
 
 Result = dict[str, Any]
 

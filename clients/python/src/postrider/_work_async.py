@@ -106,14 +106,13 @@ class _TaskWorker(Worker):
         task.add_done_callback(lambda _: self.task_of.pop(attempt))
 
     async def serve(self, route: Route, attempt: Attempt) -> None:
-        async with _django_state.own_thread():
+        async with _django_state.own_thread():  # it may wait for a query that hangs, so the call ends first
             await attempt.run_async()
-            for tear_down in attempt.ambient.teardowns:  # in this task, to which a session can be scoped
-                await tear_down()
-        if attempt.state is State.ABANDONED:
-            route.abandoned.discard(attempt)
-        else:
-            self.finish(route, attempt)
+            await attempt.ambient.tear_down()
+            if attempt.state is State.ABANDONED:
+                route.abandoned.discard(attempt)
+            else:
+                self.finish(route, attempt)
 
     def interrupt(self, attempt: Attempt) -> None:
         def cancel_task() -> None:

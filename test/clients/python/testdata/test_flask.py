@@ -8,7 +8,7 @@ import socket
 import subprocess
 import threading
 import unittest
-from contextlib import contextmanager, suppress
+from contextlib import asynccontextmanager, contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
 from uuid import uuid4
@@ -410,6 +410,34 @@ class Isolation(Case):
 
     def test_quart(self):
         self.in_quart(partial(postrider.aio.work, self.topic.handle(self.name)(self.async_job)))
+
+    def test_quart_tears_down_before_a_failed_call_takes_another_connection(self):
+        @asynccontextmanager
+        async def transaction():
+            most.append(len(lent))
+            lent.append(quart.g.setdefault("connection", object()))
+            async with async_engine.begin() as connection:
+                yield connection
+
+        async def fail(tx, message):
+            raise ValueError("no")
+
+        async def release(error):
+            if "connection" in quart.g:
+                lent.remove(quart.g.connection)
+
+        async def main():
+            async with app.app_context():
+                handler = self.topic.handle(self.name, max_attempts=1)(fail)
+                with suppress(postrider.WorkerError):  # a single run reports a failed message
+                    await postrider.aio.work(handler, database_url=URL, transaction=transaction, once=True)
+
+        app, lent, most = quart.Quart(__name__), [], []
+        app.teardown_appcontext(release)
+        async_engine = create_async_engine(ASYNC_URL, poolclass=sqlalchemy.NullPool)
+        self.send()
+        asyncio.run(main())
+        self.assertEqual((most, lent), ([0, 0], []))
 
     def test_quart_with_a_worker_in_a_thread(self):
         self.in_quart(partial(asyncio.to_thread, postrider.work, self.handler("handle", self.job)))

@@ -114,7 +114,7 @@ CASES = {
         wrapping(lambda error: postrider.PermanentError(f"cannot bill: {error}")),
         f"{OF_PSYCOPG} (PermanentError: cannot bill: …)",
     ),
-    "chosen words": (raising(postrider.PermanentError("invalid address"), ValueError), "invalid address"),
+    "chosen words": (raising(postrider.PermanentError("invalid UUID in id"), ValueError), "invalid UUID in id"),
     "a short cause": (raising(ValueError("order 1041"), lambda _: KeyError(1)), "KeyError: 1 (ValueError: order 1041)"),
     "not mapped": (lambda _: orm.Session(engine).add({}), "Class 'builtins.dict' is not mapped)"),
     "without its cause": (wrapping(postrider.PermanentError, has_cause=False), CAUSE),

@@ -269,6 +269,30 @@ class Calls(unittest.TestCase):
         asyncio.run(postrider.aio.work(handler, database_url=URL, once=True))
         self.assertEqual((seen, [connection.closed for connection in used]), ([None, None], [True, True]))
 
+    def test_a_query_that_hangs_in_its_thread_does_not_keep_an_async_call_running(self):
+        topic, second_has_run = new_topic(), threading.Event()
+
+        @topic.handle(topic.name, concurrency=1, max_attempts=1, timeout=0.2)
+        async def handler(tx, message):
+            if message.data.name == "hang":
+                await sync_to_async(second_has_run.wait)(int(os.environ["PATIENCE_SECONDS"]))
+            second_has_run.set()
+
+        async def main():
+            stop = asyncio.Event()
+            worker = asyncio.create_task(postrider.aio.work(handler, database_url=URL, stop=stop))
+            has_run = await asyncio.to_thread(second_has_run.wait, int(os.environ["PATIENCE_SECONDS"]) / 2)
+            second_has_run.set()
+            stop.set()
+            await worker
+            return has_run
+
+        with ATOMIC():
+            for name in "hang", "second":
+                topic.enqueue(connections["admin"], "k", Step(name))
+        with mock.patch("postrider._failure_log.log"):
+            self.assertTrue(asyncio.run(main()))
+
     def test_django_connects_only_on_use_commits_at_once_and_replaces_a_stale_connection(self):
         self.enterContext(mock.patch.dict(connections.settings["admin"], CONN_MAX_AGE=None))
         topic, seen = new_topic(), []
