@@ -169,10 +169,13 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	return plan, err
 }
 
-// lacksTimers reports whether the tables are known to be from before timers, so that none can exist.
+// lacksTimers reports whether the migration for timers is known to be missing or left out, so that none can exist.
 func lacksTimers(ctx context.Context, o *office) bool {
+	const timersOnPostgres = 12 // the migration's number
 	tables, err := o.db.Status(ctx)
-	return err == nil && slices.ContainsFunc(tables.Missing, func(name string) bool { return strings.HasSuffix(name, "_timers") })
+	isOfTimers := func(name string) bool { return strings.HasSuffix(name, "_timers") }
+	isLeftOut := len(tables.Taken) > 0 && tables.Version < timersOnPostgres
+	return err == nil && (isLeftOut || slices.ContainsFunc(slices.Concat(tables.Missing, tables.Skipped), isOfTimers))
 }
 
 // planVacuum decides whether the file is vacuumed. Other tables must keep their rowids, because the

@@ -95,10 +95,10 @@ func addDashboard(ctx context.Context, mux *http.ServeMux, listener net.Listener
 	}
 	if !c.Dashboard.Guarded() {
 		const problem = "no dashboard, because it needs a login"
-		const orToken = " in a terminal, or give this relay a token in POSTRIDER_DASHBOARD_TOKEN or dashboard.token_file"
-		logger.Info(problem, "fix", "run "+c.Command("dashboard")+orToken)
+		const next = "run postrider dashboard in a terminal, or give this relay a token in POSTRIDER_DASHBOARD_TOKEN or dashboard.token_file"
+		logger.Info(problem, "note", next)
 		mux.HandleFunc("/dashboard/", func(w http.ResponseWriter, _ *http.Request) {
-			respond(w, http.StatusForbidden, problem, "run postrider dashboard"+orToken)
+			respond(w, http.StatusForbidden, problem, next)
 		})
 		return func() {}, nil
 	}

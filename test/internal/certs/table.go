@@ -3,7 +3,6 @@ package certs
 import (
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
@@ -28,8 +27,7 @@ func CheckTable(t *testing.T, database string, servers Servers, files Files) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only on Linux does SSL_CERT_FILE replace the system's CAs")
 	}
-	_, source, _, _ := runtime.Caller(0)
-	page, err := os.ReadFile(filepath.Join(filepath.Dir(source), "../../../docs/reference/tls.md"))
+	page, err := os.ReadFile("../../../docs/reference/tls.md") // from a folder of test/program
 	if err != nil {
 		t.Fatal(err)
 	}

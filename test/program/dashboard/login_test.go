@@ -81,11 +81,10 @@ func onTerminal(t *testing.T, o *incident.Outbox, address string, stdout io.Writ
 
 func TestLinkOnATerminalLogsIn(t *testing.T) {
 	t.Parallel()
-	o := incident.SQLite(t)
 	jar, _ := cookiejar.New(nil)
 	var browsers []*client
-	for range 2 { // a browser sends the cookies of each to both
-		cmd, screen, log := onTerminal(t, o, "127.0.0.1:0", nil)
+	for range 2 { // two outboxes: a browser sends the cookies of each to both
+		cmd, screen, log := onTerminal(t, incident.SQLite(t), "127.0.0.1:0", nil)
 		var link []string
 		programs.Eventually(t, "the link is printed", nil, func() error {
 			link = regexp.MustCompile(`(http://\S+/)(login\S+token=(\w+))\s`).FindStringSubmatch(screen.String())
