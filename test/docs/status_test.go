@@ -18,7 +18,7 @@ func TestChecksOfARunningRelay(t *testing.T) {
 	install(t, "curl")
 	s := newShop(t)
 	relay := s.start("postrider relay --to stdout:")
-	address, _, _ := strings.Cut(relay.Said("url=http://"), "/")
+	address := relay.Said(" http=")
 	awaitPage(t, "http://"+address+"/readyz")
 	s.env = append(s.env, "POSTRIDER_HTTP="+address)
 	s.run(example(t, "sh", "postrider health"))

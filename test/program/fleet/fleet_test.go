@@ -190,7 +190,7 @@ func TestOneDatabaseHasNoLabel(t *testing.T) {
 	r := newRig(t, 1, 10*time.Second)
 	one := r.relay("--db", r.names[0])
 	one.shows(t, "/metrics", `postrider_shards_held{route="all"} 4`)
-	one.Said("everybody on the machine may")
+	one.Said("no dashboard, because it needs a login")
 	if metrics := one.get("/metrics"); strings.Contains(metrics, "database=") {
 		t.Errorf("the metrics have the label database:\n%s", metrics)
 	}
