@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"sync"
 
 	"github.com/google/uuid"
 
@@ -26,9 +27,9 @@ type hidingStore struct {
 // message. It returns an empty string if the payload may be shown.
 type whyHidden func(at admin.Place, topic string, on ...string) string
 
-// rule reads the current and former topics of the hidden routes. In doubt it hides: the name of a
-// route may be misspelled, or its relay may not have started yet.
-func (s hidingStore) rule(ctx context.Context) whyHidden {
+// rule reads the current and former topics of the hidden routes, which it gets from readRoutes if it needs
+// them. In doubt it hides: the name of a route may be misspelled, or its relay may not have started yet.
+func (s hidingStore) rule(ctx context.Context, readRoutes func() (admin.Status, error)) whyHidden {
 	always := func(why string) whyHidden { return func(admin.Place, string, ...string) string { return why } }
 	if len(s.routes) == 0 {
 		return always("")
@@ -39,7 +40,7 @@ func (s hidingStore) rule(ctx context.Context) whyHidden {
 	why := func(route string) string {
 		return "This dashboard is configured to hide the payloads of route " + route + "."
 	}
-	status, err := s.readRoutes(ctx)
+	status, err := readRoutes()
 	takes := make([]contract.TopicHistory, len(s.routes))
 	for i, name := range s.routes {
 		route := status.Route(name)
@@ -77,9 +78,11 @@ func (s hidingStore) topicsOf(ctx context.Context, route *admin.RouteStatus) (co
 	}, nil
 }
 
-// readRoutes returns a Status with only the routes.
-func (s hidingStore) readRoutes(ctx context.Context) (admin.Status, error) {
-	return s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
+// routeReader returns a function that reads a Status with only the routes, at most once.
+func (s hidingStore) routeReader(ctx context.Context) func() (admin.Status, error) {
+	return sync.OnceValues(func() (admin.Status, error) {
+		return s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
+	})
 }
 
 func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error) {
@@ -87,8 +90,9 @@ func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, e
 	if err != nil || len(s.routes) == 0 || !slices.ContainsFunc(w.Items, func(m admin.Item) bool { return m.Error != "" }) {
 		return w, err
 	}
-	status, err := s.readRoutes(ctx)
-	hidden := s.rule(ctx)
+	readRoutes := s.routeReader(ctx)
+	status, err := readRoutes()
+	hidden := s.rule(ctx, readRoutes)
 	for i := range w.Items {
 		if m := &w.Items[i]; hidden(m.Place, m.Topic, m.Route) != "" {
 			m.Error = adminview.HideError(status.Route(m.Route), m.Error)
@@ -132,7 +136,7 @@ func (s hidingStore) hideInAudit(entries []admin.Entry) {
 
 // Contents leaves out hidden messages, so that no filter on headers or payloads finds them.
 func (s hidingStore) Contents(ctx context.Context, items []admin.Item, most int, each func(int64, map[string]string, []byte)) error {
-	why, hidden := s.rule(ctx), map[int64]bool{}
+	why, hidden := s.rule(ctx, s.routeReader(ctx)), map[int64]bool{}
 	for i := range items {
 		if m := &items[i]; why(m.Place, m.Topic, m.Route) != "" {
 			hidden[m.Seq] = true

@@ -53,8 +53,9 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 	for _, r := range m.Routes {
 		on = append(on, r.Route)
 	}
+	readRoutes := d.store.routeReader(ctx)
 	if detail.Timer == nil { // Show returns either timers or messages
-		m.Hidden = d.store.rule(ctx)(detail.Place, m.Topic, on...)
+		m.Hidden = d.store.rule(ctx, readRoutes)(detail.Place, m.Topic, on...)
 		for _, other := range all[1:] {
 			m.SameID = append(m.SameID, other.Place)
 		}
@@ -62,7 +63,7 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 		m.Hidden = timersHidden
 	}
 	if m.Hidden != "" {
-		routes, _ := d.store.readRoutes(ctx) // the errors of an unknown route are hidden completely
+		routes, _ := readRoutes() // the errors of an unknown route are hidden completely
 		m.hide(&routes)
 	}
 	return m, nil

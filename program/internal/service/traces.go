@@ -123,7 +123,7 @@ func spanExporter(ctx context.Context, ownsGlobals bool) (sdk.SpanExporter, erro
 	case endpoint == "":
 	case isAddress && (protocol == "" || protocol == "grpc"):
 		protocol, forGRPC = "grpc", append(forGRPC, otlptracegrpc.WithEndpointURL(address))
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+	case err != nil, u.Host == "", u.Scheme != "http" && u.Scheme != "https":
 		return nil, fmt.Errorf("%s must be a URL such as http://collector:4318, or host:port for grpc, without quotation marks", name)
 	case u.User != nil: // the exporters would drop it
 		return nil, fmt.Errorf("%s must have no user or password: put the login into OTEL_EXPORTER_OTLP_HEADERS", name)
