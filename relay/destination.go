@@ -53,7 +53,7 @@ type destination struct {
 	health  health.Destination
 	watched bool // watchOutage is scheduled
 
-	revokedAt time.Time // when a revoked lease last dropped its messages for it
+	revokedAt time.Time // when a revoked or lost lease last dropped its messages for it
 }
 
 // destination returns the destination with this name, and creates it if necessary. Requires route.mu.

@@ -170,7 +170,7 @@ func TestResumeDoesNotWaitForALongCall(t *testing.T) {
 }
 
 // The discard replaces the lease, and the new one reads the running call's message as expired.
-func TestHandoverOfAnInheritedCallWhoseMessageHasExpired(t *testing.T) {
+func TestHandoverAfterARevocationOfACallWhoseMessageHasExpired(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		d.config.Drain = time.Hour
 		d.slowKeys(time.Minute, nil)

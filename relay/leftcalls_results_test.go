@@ -140,8 +140,8 @@ func TestCallsSurviveAnErrorOfTheStore(t *testing.T) {
 	}
 }
 
-// A discard replaces the lease. A call ends, and the worker stops, before the new lease has read that call's message.
-func TestStopRecordsAnInheritedResult(t *testing.T) {
+// A discard replaces the lease. A call ends, and the worker stops, while the store is slow.
+func TestStopRecordsAResultAfterARevocation(t *testing.T) {
 	for name, otherCall := range map[string]time.Duration{"alone": 0, "beside a left call": time.Minute} {
 		for wantParked, result := range map[string]error{"3 discarded": nil, "2 failed, 3 discarded": outbox.Permanent(errTest)} {
 			t.Run(name+"/"+wantParked, func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestStopRecordsAnInheritedResult(t *testing.T) {
 	}
 }
 
-func TestStopDoesNotWaitForAnObsoleteInheritedFailure(t *testing.T) {
+func TestStopDoesNotWaitForAnObsoleteFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		discarded int64
 		takes     time.Duration
@@ -225,8 +225,8 @@ func TestChangeOfTopicsRecordsShortCalls(t *testing.T) {
 	})
 }
 
-// The calls end more than a lease after the discard, and before the new lease has read all their messages.
-func TestLateSuccessOfAnInheritedCallIsRemembered(t *testing.T) {
+// The calls end more than a lease after the discard, and the store is slow.
+func TestLateSuccessAfterARevocationIsRecorded(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		const calls = 50
 		d.route.Concurrency = calls

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
@@ -60,7 +61,7 @@ func (r *route) receiptsOf(outcomes []Outcome) (receipts []Receipt) {
 	labels := map[string]string{}
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.State != outbox.StateSent || o.Delivery.State == outbox.StateSent { // a left call stores its own receipt
+		if o.State != outbox.StateSent || o.Delivery.Error == stored.CallSucceeded { // a left call stores its own receipt
 			continue
 		}
 		name := r.destinationOf(&o.Delivery.Message)

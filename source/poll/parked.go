@@ -106,7 +106,7 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 		return nil
 	}
 	for i := range due {
-		l.parked.Add(due[i].Seq, due[i].Message.Key, page.Bands[i])
+		l.parked.Add(&due[i], page.Bands[i])
 	}
 	l.ready = append(l.ready, due...)
 	if len(due) > 0 {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/db/dueorder"
-	"github.com/postrider/postrider/internal/db/inflight"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -24,7 +23,7 @@ func (l *lease) newQueue() *dueorder.Queue {
 		Claim: func(seq int64) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.parked.Add(seq, "", inflight.Uncounted)
+			l.parked.AddUncounted(seq)
 			l.parkedNext = true
 		},
 	})

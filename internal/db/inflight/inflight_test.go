@@ -77,7 +77,7 @@ func TestEachBandHasRoom(t *testing.T) {
 					t.Errorf("limit %d, order %v: band %d has no room", limit, p.Order(), band)
 				}
 				for p.Room(band) > 0 {
-					p.Add(int64(p.Len()), "", band)
+					p.Add(&relay.Delivery{Seq: int64(p.Len())}, band)
 				}
 			}
 			if p.Len() > max(limit*3/2, 6) {

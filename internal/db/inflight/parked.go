@@ -35,14 +35,16 @@ type Parked struct {
 	limit, calls int
 	messages     map[int64]entry
 	inBand       [Bands + 1]int
+	changed      int // messages that only tell the lease of a discard or a release
 	first        Band
 	unblocked    map[string]int // by key, the messages from the band Unblocked
 	pages        map[string]int // by key, the page that it would get alone
 }
 
 type entry struct {
-	band Band
-	key  string // only in the band Unblocked
+	band      Band
+	key       string // only in the band Unblocked
+	isChanged bool
 }
 
 // Limit sets the limits of contract.ParkedLimiter.
@@ -63,6 +65,9 @@ func (p *Parked) Room(b Band) int {
 	window := p.Window()
 	guaranteed := window
 	switch {
+	case b == Retried && p.changed > 0:
+		// An operator may have retried one of those since. It comes again only after its settle, so the others must not pass it.
+		return 0
 	case b == Timed:
 		guaranteed = window / 2
 	case b != Unblocked && p.limit > 0: // these may stay in flight for long
@@ -93,21 +98,33 @@ func (p *Parked) Order() (order [Bands]Band) {
 // Served records which band came first in a page. It comes last in the next one.
 func (p *Parked) Served(b Band) { p.first = (b + 1) % Bands }
 
-// Add records that a message was handed out.
-func (p *Parked) Add(seq int64, key string, b Band) {
+// Add records that a message was handed out from a band.
+func (p *Parked) Add(d *relay.Delivery, b Band) {
+	e := entry{band: b, isChanged: d.Changed()}
+	if b == Unblocked {
+		e.key = d.Message.Key
+	}
+	p.add(d.Seq, e)
+}
+
+// AddUncounted records that a message is in flight, and takes no room.
+func (p *Parked) AddUncounted(seq int64) { p.add(seq, entry{band: Uncounted}) }
+
+func (p *Parked) add(seq int64, e entry) {
 	if p.Has(seq) {
 		return
 	}
 	if p.messages == nil {
 		p.messages, p.unblocked = map[int64]entry{}, map[string]int{}
 	}
-	e := entry{band: b}
-	if b == Unblocked && key != "" {
-		e.key = key
-		p.unblocked[key]++
+	if e.key != "" {
+		p.unblocked[e.key]++
+	}
+	if e.isChanged {
+		p.changed++
 	}
 	p.messages[seq] = e
-	p.inBand[b]++
+	p.inBand[e.band]++
 }
 
 // Settle frees the room of messages whose outcomes are committed. A returned message stays in the set,
@@ -117,7 +134,7 @@ func (p *Parked) Settle(outcomes []relay.Outcome) {
 		if o := &outcomes[i]; o.Delivery.Parked && !o.Kept {
 			p.remove(o.Delivery.Seq)
 			if o.Returned() {
-				p.Add(o.Delivery.Seq, "", Uncounted)
+				p.AddUncounted(o.Delivery.Seq)
 			}
 		}
 	}
@@ -130,6 +147,9 @@ func (p *Parked) remove(seq int64) {
 	}
 	delete(p.messages, seq)
 	p.inBand[e.band]--
+	if e.isChanged {
+		p.changed--
+	}
 	if p.unblocked[e.key]--; p.unblocked[e.key] <= 0 {
 		delete(p.unblocked, e.key)
 	}

@@ -89,7 +89,7 @@ func (l *lease) collectParked(ctx context.Context, limit int) (collected, error)
 	}
 	l.parked.Served(bands[arrivals[0]])
 	for i := range rows {
-		l.parked.Add(rows[i].Seq, rows[i].Message.Key, bands[rows[i].Arrival])
+		l.parked.Add(&rows[i].Delivery, bands[rows[i].Arrival])
 		rows[i].Again = rows[i].dueSince <= l.takenAt
 	}
 	ds := readable(rows)

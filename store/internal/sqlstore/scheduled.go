@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/dueorder"
-	"github.com/postrider/postrider/internal/db/inflight"
 )
 
 // scheduledSQL lists the scheduled messages in order. ?1 route, ?2 shard, ?3 limit.
@@ -41,7 +40,7 @@ func (l *lease) newQueue() *dueorder.Queue {
 		Claim: func(seq int64) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.parked.Add(seq, "", inflight.Uncounted)
+			l.parked.AddUncounted(seq)
 		},
 	})
 }

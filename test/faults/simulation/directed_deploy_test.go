@@ -27,7 +27,7 @@ var deployPlans = []directed{
 	{name: "long-handlers-outlast-the-drain", on: onMemory, plan: amongLongCalls(handler, 2, 0, rollOut("To"))},
 	{name: "long-handlers-meet-a-joining-relay", on: onMemory, plan: amongLongCalls(handler, 2, 0, step{Do: restart{Relay: 1, Down: 20 * time.Second}})},
 	{name: "long-webhooks-outlast-a-deploy", on: onMemory, plan: amongLongCalls(webhook, 2, 0, rollOut("To"))},
-	{name: "inherited-batch-is-left-behind", long: true, plan: plan{
+	{name: "batch-outlives-a-discard-and-a-deploy", long: true, plan: plan{
 		Drain: 35 * time.Second, Routes: batchHandler(5, relay.Route{}, receiver{}), Steps: []step{
 			{6 * time.Second, load{Name: "slow", Topics: onlyA, Count: 3, PerTransaction: 3, Takes: 16 * time.Second}},
 			{7 * time.Second, load{Name: "other", Topics: onlyA, Count: 1}},
@@ -51,7 +51,7 @@ var deployPlans = []directed{
 			rollOut("To"),
 		},
 	}},
-	{name: "discard-spoils-a-release", on: onMemory, plan: plan{
+	{name: "discard-meets-a-release", on: onMemory, plan: plan{
 		Routes: oneRoute(relay.Route{Concurrency: 1}, handler, receiver{Latency: time.Second}), Steps: []step{
 			{Do: burst("m", 20, 20)},
 			{3 * time.Second, interrupt{Statement: "Close", By: revocation}},

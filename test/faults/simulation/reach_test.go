@@ -218,7 +218,7 @@ func (w *world) waitedForRate() bool {
 func (w *world) yielded() bool { return w.anyStats(func(s relay.RouteStats) bool { return s.Yielded }) }
 
 func (w *world) hasRevokedLease() bool {
-	return slices.ContainsFunc(w.relays, func(l *lifetime) bool { return l.revokedAt > 0 })
+	return slices.ContainsFunc(w.relays, func(l *lifetime) bool { return l.wasRevoked })
 }
 
 func (w *world) hasLockedTimer() bool {

@@ -77,14 +77,18 @@ func together(t *testing.T, b backend, names []string, test func(t *testing.T, i
 	running.Wait()
 }
 
+// firstSeeds explores only in `make soak`. Other runs have fixed seeds, so that a new failure means a changed relay.
+func firstSeeds(t *testing.T) func(backend) int64 {
+	if !testsize.Full() && os.Getenv(testsize.EnvSeed) == "" {
+		return backend.firstSeedInCI
+	}
+	seed := testsize.Seed(t)
+	return func(backend) int64 { return seed }
+}
+
 func TestRandomPlans(t *testing.T) {
 	t.Parallel() // in real time, plans mostly wait
-	// Only `make soak` explores. Other runs have fixed seeds, so that a new failure means a changed relay.
-	firstSeed := backend.firstSeedInCI
-	if testsize.Full() || os.Getenv(testsize.EnvSeed) != "" {
-		seed := testsize.Seed(t)
-		firstSeed = func(backend) int64 { return seed }
-	}
+	firstSeed := firstSeeds(t)
 	onEachBackend(t, func(t *testing.T, b backend) {
 		first := firstSeed(b)
 		var names []string

@@ -6,9 +6,10 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 )
 
-// In real time, the machine or the database can stall. The run measures that, and records it like a freeze.
+// In real time, the machine can stall. The run measures that, and records it like a freeze. A slow statement shows no
+// stall, because it may have waited for a lock of the relay's own making.
 
-// noteStall records a fault if something brief has taken so long that a statement may time out.
+// noteStall records a fault if a brief pause has taken so long that a statement may time out.
 func (p *process) noteStall(began time.Duration) {
 	w := p.w
 	stall := span{began, w.now()}

@@ -20,7 +20,7 @@ type statement string
 // These statements run only while a relay starts or stops.
 var startAndStop = []statement{"Shards", "Before", "Acquire", "Passed", "ListParked", "Subscribe", "Close", "Leave"}
 
-// These statements run only for calls that are left behind. ParkCalls is the Settle that leaves them.
+// These statements run only for calls that are left behind. ParkCalls is the HandBack that leaves them.
 var ofLeftCalls = []statement{"ParkCalls", "RenewCalls", "EndCalls"}
 
 // statements are the others that plans interrupt. Renew is a Settle without outcomes.
@@ -33,11 +33,7 @@ func query[T any](ctx context.Context, p *process, kind statement, call func() (
 	if err := p.travel(ctx, kind, false); err != nil {
 		return result, err
 	}
-	began := p.w.now()
 	response, err := call()
-	if kind != "Receive" { // it waits for messages
-		p.noteStall(began)
-	}
 	if err != nil && p.connected() {
 		return response, err
 	}
@@ -92,7 +88,7 @@ const (
 	sigterm interruption = "SIGTERM"
 	sigkill interruption = "SIGKILL"
 
-	revocation interruption = "discard" // on the first route; only directed plans use it
+	revocation interruption = "discard" // on the first route; random plans do not use it
 )
 
 var interruptions = []interruption{cut, sigterm, sigkill}

@@ -62,8 +62,8 @@ func TestStopRecordsAnAcknowledgementBehindABacklog(t *testing.T) {
 	}
 }
 
-// A late commit of the key comes first in the new lease, so the inherited message follows it.
-func TestBatchTakesNoInheritedMessageAlong(t *testing.T) {
+// A late commit of the key comes first in the new lease, in front of the running message.
+func TestBatchTakesNoRunningMessageAlong(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		d.batchSize, d.route.Concurrency = 5, 1
 		d.slowKeys(10*time.Second, outbox.Permanent(errTest))
@@ -86,7 +86,7 @@ func TestBatchTakesNoInheritedMessageAlong(t *testing.T) {
 	})
 }
 
-func TestStopWaitsForASlowReadOfAnInheritedSuccess(t *testing.T) {
+func TestStopRecordsASuccessAfterARevocationInASlowStore(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		d.slowKeys(2*time.Second, nil)
 		d.send("slow", "slow")
@@ -101,43 +101,8 @@ func TestStopWaitsForASlowReadOfAnInheritedSuccess(t *testing.T) {
 	})
 }
 
-// The search for the inherited message does not wait for room, and the store is slow to park scheduled messages.
-func TestSearchKeepsNoScheduledMessagesInMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const limit, scheduled = 40, 500
-		store := memstore.New(memstore.Options{Shards: 1})
-		publisher := &membroker.Publisher{Broker: membroker.New(), Before: func(context.Context, outbox.Message) error {
-			time.Sleep(2 * time.Second)
-			return nil
-		}}
-		enqueue(t, store, outbox.Message{Topic: "orders", Key: "k"})
-		r, stop := start(t, relay.Config{
-			Store: &slowStore{store, 5 * time.Millisecond}, Limits: relay.Limits{InFlightMessages: limit},
-			Routes: []relay.Route{orders(publisher)},
-		})
-		time.Sleep(time.Second)
-		stopped := make(chan error, 1)
-		go func() { stopped <- stop() }()
-		synctest.Wait()
-		enqueue(t, store, outbox.Message{Topic: "orders", Key: "k"})
-		for range scheduled {
-			enqueue(t, store, outbox.Message{Topic: "orders", NotBefore: time.Now().Add(time.Hour)})
-		}
-		go discardSeq(t, store, 2)
-		most := 0
-		for range 100 {
-			time.Sleep(100 * time.Millisecond)
-			synctest.Wait()
-			most = max(most, r.Stats().Routes[0].InFlight)
-		}
-		if err := <-stopped; err != nil || most > limit {
-			t.Errorf("%d messages were in flight, and the stop returns %v", most, err)
-		}
-	})
-}
-
-// The new lease gets the parked messages one at a time, for longer than a lease, so each settle leaves its memory empty.
-func TestInheritedSuccessWaitsBehindParkedMessages(t *testing.T) {
+// The new lease gets the parked messages one at a time, for longer than a lease.
+func TestRevocationRepeatsNoSuccessBehindParkedMessages(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		dueIn := func(wait time.Duration) func(*outbox.Message) {
 			return func(m *outbox.Message) { m.NotBefore = time.Now().Add(wait) }
@@ -155,27 +120,6 @@ func TestInheritedSuccessWaitsBehindParkedMessages(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if stats := w.relay.Stats().Routes[0]; stats.DuplicatesPossible != 0 || stats.Sent != backlog+1 {
 			d.Errorf("%d messages were sent, and %d successes were forgotten", stats.Sent, stats.DuplicatesPossible)
-		}
-	})
-}
-
-// The call fails before the worker has noticed its discard, so the message of that failure never comes again.
-func TestStopIgnoresAnOldInheritedFailure(t *testing.T) {
-	withDeployment(t, 1, func(d *deployment) {
-		d.slowKeys(1200*time.Millisecond, outbox.Retryable(errTest))
-		d.send("slow")
-		w := d.startWorker()
-		time.Sleep(time.Second)
-		discardSeq(d.T, d.store, 1)
-		time.Sleep(time.Minute)
-		for i := range 100 {
-			due := time.Now().Add(time.Duration(i+1) * time.Second / 2)
-			d.sendWith(func(m *outbox.Message) { m.NotBefore = due }, "scheduled")
-		}
-		time.Sleep(10*time.Second + time.Second/4)
-		began := time.Now()
-		if err := w.stop(); err != nil || time.Since(began) > time.Second {
-			d.Errorf("the stop returns %v after %v", err, time.Since(began))
 		}
 	})
 }

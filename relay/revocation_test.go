@@ -90,7 +90,7 @@ func TestDiscardLeavesOtherHandlersRunning(t *testing.T) {
 	})
 }
 
-func TestStopWaitsForInheritedCalls(t *testing.T) {
+func TestStopWaitsForTheCallsOfARevokedLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(memstore.Options{Shards: 1})
 		h := &handlerLog{handle: func(ctx context.Context, _ *outbox.Message) error { return workFor(ctx, 30*time.Second) }}
