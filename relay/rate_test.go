@@ -3,6 +3,7 @@ package relay_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,4 +94,31 @@ func TestLowerOfBothRatesApplies(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Each destination's first message after the outage is a probe, which does not wait for the rate.
+func TestProbesThatSucceedCountAgainstTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rate, destinations, seconds = 10, 50, 20
+		store, broker, recovery := memstore.New(memstore.Options{Shards: 1}), membroker.New(), time.Now().Add(time.Minute)
+		for i := range 20 * destinations {
+			enqueue(t, store, outbox.Message{Topic: fmt.Sprint("topic", i%destinations)})
+		}
+		var sent atomic.Int64
+		publisher := &membroker.Publisher{Broker: broker, Before: func(context.Context, outbox.Message) error {
+			if time.Now().Before(recovery) {
+				return outbox.Unavailable(errTest)
+			}
+			sent.Add(1)
+			return nil
+		}}
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{{Name: "all", Topics: []string{"**"}, Rate: rate, Publisher: publisher}}})
+		time.Sleep(time.Until(recovery) + seconds*time.Second)
+		if n := sent.Load(); n > rate*(seconds+1) || n < rate*seconds/2 {
+			t.Errorf("sent %d messages in %d s at rate %d", n, seconds, rate)
+		}
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -72,6 +72,13 @@ func (l *RateLimit) SetShards(held int) {
 // Burst returns the maximum number of messages in a call.
 func (l *RateLimit) Burst() int { return l.bucket.Burst() }
 
+// Charge counts a message that was sent without Wait, so that later ones wait for longer. l may be nil.
+func (l *RateLimit) Charge() {
+	if l != nil {
+		l.bucket.Reserve()
+	}
+}
+
 // Wait blocks until n messages may be sent. It returns false if ctx ends, or if n exceeds the burst, which SetShards
 // may lower during the wait.
 func (l *RateLimit) Wait(ctx context.Context, n int) bool {
