@@ -42,6 +42,9 @@ func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) [
 		p.end(requests, crashed)
 		return slices.Repeat([]outbox.Result{{Err: unreachable.err()}}, len(msgs))
 	}
+	if timedOut || slices.ContainsFunc(requests, func(r request) bool { return r.planned == hang }) {
+		p.noteUnanswered(msgs)
+	}
 	switch {
 	case timedOut:
 		w.locked(func() {
@@ -55,6 +58,16 @@ func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) [
 		panic("simulated bug in a publisher")
 	}
 	return p.end(requests, unanswered)
+}
+
+// noteUnanswered records all messages of a call that has got no answer, also those of a run that the receiver has not seen.
+func (p *publisher) noteUnanswered(msgs []outbox.Message) {
+	w := p.p.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, m := range msgs {
+		p.p.unanswered = append(p.p.unanswered, unansweredMessage{w.byID[m.ID], p.index, w.now()})
+	}
 }
 
 // begin records the attempts of a call, and decides their answers and its duration.
