@@ -50,6 +50,7 @@ type round struct {
 	Busy      bool // one key has most messages, and the destination takes runs
 	Crowded   bool // relays have more routes, so their leases share statements
 	TwoPhase  bool // transactions can be prepared
+	OneShard  bool // otherwise there are four
 }
 
 func draw(random *rand.Rand) round {
@@ -76,7 +77,11 @@ func newPair(t *testing.T, r round, random *rand.Rand) *pair {
 	if r.Busy {
 		p.to = newStreamReceiver(t)
 	}
-	p.old.postrider(0, "migrate", "up")
+	if r.OneShard {
+		p.old.postrider(0, "migrate", "up", "--shards", "1")
+	} else {
+		p.old.postrider(0, "migrate", "up")
+	}
 	if r.Streaming {
 		p.old.exec(`CREATE PUBLICATION postrider FOR TABLE postrider.log_0, postrider.log_1, postrider.log_2, postrider.log_3 WITH (publish = 'insert')`)
 	}

@@ -1,5 +1,5 @@
 // Package mysqlfailover crashes and replaces MySQL and MariaDB under running relays, and freezes
-// relays. The relays run in the test's process.
+// relays. Most relays run in the test's process.
 package mysqlfailover
 
 import (
@@ -30,7 +30,7 @@ import (
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "8") // the tests mostly wait for leases
 	_ = mysql.SetLogger(&mysql.NopLogger{})
-	os.Exit(m.Run())
+	os.Exit(programs.Main(m, programs.Postrider))
 }
 
 func must(t testing.TB, err error) {

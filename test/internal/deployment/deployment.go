@@ -237,8 +237,13 @@ func (d *Deployment) Commit(msgs []outbox.Message) {
 		m.Payload = []byte(strconv.Itoa(len(d.enqueued)))
 		d.enqueued = append(d.enqueued, m)
 	}
+	d.Write(d.enqueued[first:])
+}
+
+// Write enqueues messages unchanged, for a receiver of the test's own.
+func (d *Deployment) Write(msgs []outbox.Message) {
 	ctx := d.T.Context()
-	if err := sqltx.InTx(ctx, d.SQL, func(tx *sql.Tx) error { return d.writer.Enqueue(ctx, tx, d.enqueued[first:]...) }); err != nil {
+	if err := sqltx.InTx(ctx, d.SQL, func(tx *sql.Tx) error { return d.writer.Enqueue(ctx, tx, msgs...) }); err != nil {
 		d.T.Error(err)
 	}
 }
