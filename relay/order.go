@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/postrider/postrider/outbox"
 )
@@ -22,6 +23,9 @@ type keyOrder struct {
 	heads  map[string]*item      // by key
 	free   map[string]*item      // heads among the messages without a place in their key's order
 	closed map[string]*closedKey // keys that parked messages block
+
+	// awaiting are the closed keys that await a left call, each with the time when that was found ended; see postpone.go.
+	awaiting map[string]time.Time
 }
 
 // closedKey is a key with parked messages in its way.
@@ -55,6 +59,7 @@ const (
 
 func newKeyOrder(hold bool, closedKeys map[string]int) keyOrder {
 	o := keyOrder{hold: hold, heads: make(map[string]*item), free: make(map[string]*item), closed: make(map[string]*closedKey)}
+	o.awaiting = map[string]time.Time{}
 	for key, n := range closedKeys {
 		o.closed[key] = &closedKey{parked: n}
 	}
@@ -99,7 +104,7 @@ func (o *keyOrder) mustWait(it *item) bool {
 		return false
 	}
 	c := o.closed[it.key]
-	return c != nil && (!it.turn.counted || c.again.mustWait(it.delivery))
+	return c != nil && !o.awaitsCall(it.key) && (!it.turn.counted || c.again.mustWait(it.delivery))
 }
 
 // headsOf are the heads that the item belongs to. Messages without a place in their key's
@@ -169,6 +174,7 @@ func (o *keyOrder) reopen(it *item) {
 	c.parked--
 	if c.parked <= 0 {
 		delete(o.closed, it.key)
+		delete(o.awaiting, it.key)
 	}
 }
 
@@ -208,7 +214,8 @@ func (o *keyOrder) remove(head *item, items []*item) []*item {
 	return append(append(items, head), o.cutAfter(head, head)...)
 }
 
-func (o *keyOrder) isClosed(key string) bool { return o.closed[key] != nil }
+// isClosed reports whether new messages of the key are blocked.
+func (o *keyOrder) isClosed(key string) bool { return o.closed[key] != nil && !o.awaitsCall(key) }
 
 // length counts the messages of a key that are in flight or parked in its way.
 func (o *keyOrder) length(key string) (n int) {

@@ -271,6 +271,19 @@ func (q *sendQueue) waitingOf(f schedule.Flow) int {
 	return len(q.lines.Line(f).Items())
 }
 
+// tryRecall passes parked messages to the settler, which recalls them. It returns false if the settler has not taken
+// the previous recall yet.
+func (s *settler) tryRecall(seqs []int64) bool {
+	s.w.r.mu.Lock() // other senders rely on the channel's length
+	defer s.w.r.mu.Unlock()
+	select {
+	case s.recalled <- seqs:
+		return true
+	default:
+		return false
+	}
+}
+
 // recallIfServing makes parked messages due, unless the worker is ending.
 func (s *settler) recallIfServing(seqs []int64) error {
 	w := s.w

@@ -1,14 +1,70 @@
 package relay
 
-// A message whose turn has come in its line must still wait in two rare cases. The worker then postpones it, outside the send
-// queues, and offers it again after each settle and when a left call ends.
+import (
+	"time"
 
-// mustPostpone reports whether the message must wait for a retried one, or for its own earlier call. Requires route.mu.
-//
-// The call's row usually keeps the message from coming again. But a failover can lose that row, and the call learns so
-// only by its next renewal.
+	"github.com/postrider/postrider/outbox"
+)
+
+// A message whose turn has come in its line may still have to wait: for a left call of this relay, or for a retried message
+// in its key's other line. The worker then postpones it outside the send queues, and offers it again after each settle.
+
+// mustPostpone reports whether the message must wait like that. Requires route.mu.
 func (w *worker) mustPostpone(it *item) bool {
-	return w.order.followsRetried(it) || (len(w.r.inLeftCalls) > 0 && w.r.inLeftCalls[identityOf(it.delivery)])
+	return (!it.turn.free && w.order.awaitsCall(it.key)) || w.order.followsRetried(it) || w.r.left.delays(it)
+}
+
+// offerPostponed offers the postponed messages again. It blocks those whose key has waited for a call in vain.
+// Requires route.mu.
+func (w *worker) offerPostponed() {
+	postponed := w.postponed
+	w.postponed = nil
+	for _, it := range postponed {
+		if it.delivery.Place == PlaceNext && w.order.isClosed(it.key) {
+			w.recordUnsent(it, Outcome{State: outbox.StateBlocked, Attempts: it.delivery.Attempts})
+		} else {
+			w.offer(it)
+		}
+	}
+}
+
+// The row of a left call closes its key, so the next lease would park the key's whole backlog, after each discard. If the call
+// is this relay's own, or has succeeded, the key awaits it instead: its messages stay in line, as behind a running call. They
+// are blocked only if the row does not open the key soon after the call.
+
+// awaitCall lets a key await a left call, if it is closed. Call it before the first message comes in.
+func (o *keyOrder) awaitCall(key string) {
+	if o.closed[key] != nil {
+		o.awaiting[key] = time.Time{}
+	}
+}
+
+// awaitsCall reports whether the key does so.
+func (o *keyOrder) awaitsCall(key string) bool {
+	_, awaits := o.awaiting[key]
+	return awaits
+}
+
+// stopAwaiting blocks the line of a key that awaits a call, because a parked message must come first. Requires route.mu.
+func (w *worker) stopAwaiting(key string) {
+	if w.order.awaitsCall(key) {
+		delete(w.order.awaiting, key)
+		w.offerPostponed()
+	}
+}
+
+// reviewPostponed follows each settle. Requires route.mu.
+func (w *worker) reviewPostponed(now time.Time) {
+	for key, ended := range w.order.awaiting {
+		switch {
+		case w.r.left.lines[lineOfKey{key: key}] > 0:
+		case ended.IsZero():
+			w.order.awaiting[key] = now
+		case now.Sub(ended) >= w.r.relay.shortCall():
+			delete(w.order.awaiting, key)
+		}
+	}
+	w.offerPostponed()
 }
 
 // followsRetried reports whether an earlier retried message of the key leads the other line. Of two messages that an
@@ -24,13 +80,4 @@ func (o *keyOrder) followsRetried(it *item) bool {
 		other = o.heads[it.key]
 	}
 	return other != nil && isRetried(other.delivery) && other.delivery.Arrival < it.delivery.Arrival
-}
-
-// offerPostponed offers the postponed messages again. Requires route.mu.
-func (w *worker) offerPostponed() {
-	postponed := w.postponed
-	w.postponed = nil
-	for _, it := range postponed {
-		w.offer(it)
-	}
 }

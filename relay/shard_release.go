@@ -12,7 +12,7 @@ import (
 )
 
 // retryHandBack repeats a hand-back that has failed, and then closes the lease. A new lease would send the messages again,
-// so it waits for the store without a limit. It gives up only if a working database has refused it for a whole lease.
+// so it waits for the store without a limit. It gives up only if a working store has refused its outcomes for a whole lease.
 func (s *shardRunner) retryHandBack() shardState {
 	relay, h := s.r.relay, s.owed
 	s.owed = nil
@@ -43,13 +43,12 @@ func (s *shardRunner) retryHandBack() shardState {
 	}
 }
 
-// tryHandBack waits for its turn if the store is unavailable. isRefused means that a database which takes heartbeats has
-// answered with an error. That says nothing about other shards, so it does not count as an outage.
+// tryHandBack waits for its turn if the store is unavailable. A refusal says nothing about other shards, so it does not count
+// as an outage.
 func (s *shardRunner) tryHandBack(ctx context.Context, h *handBack) (isRefused bool, err error) {
-	relay := s.r.relay
-	outage := relay.backoff.Do(ctx, func() error {
+	outage := s.r.relay.backoff.Do(ctx, func() error {
 		err = h.write()
-		isRefused = err != nil && relay.seesOthers() && !isUnreachable(err) && !errors.Is(err, context.DeadlineExceeded)
+		isRefused = err != nil && h.isRefused(err)
 		if isRefused {
 			return nil
 		}

@@ -26,16 +26,3 @@ func (s *workerSpill) recallUnleased(owner string, seqs []int64) {
 		}
 	}
 }
-
-// tryRecall passes parked messages to the settler, which recalls them. It returns false if the settler has not taken
-// the previous recall yet.
-func (s *settler) tryRecall(seqs []int64) bool {
-	s.w.r.mu.Lock() // other senders rely on the channel's length
-	defer s.w.r.mu.Unlock()
-	select {
-	case s.recalled <- seqs:
-		return true
-	default:
-		return false
-	}
-}

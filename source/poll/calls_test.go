@@ -25,10 +25,10 @@ func TestALeftCallMarksItsFailureInAnAdoptedTable(t *testing.T) {
 	got, err := lease.Receive(t.Context(), 1)
 	must(t, err)
 	marker := stored.CallMarker("old", "1", 0)
-	must(t, lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}}))
+	keeper := lease.(contract.CallKeeper[relay.Outcome])
+	must(t, keeper.HandBack(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}}))
 	must(t, lease.Close(t.Context()))
 
-	keeper := lease.(contract.CallKeeper[relay.Outcome])
 	failure := []relay.Outcome{{Delivery: got[0], State: outbox.StateFailed, Attempts: 1, Error: "rejected"}}
 	must(t, keeper.EndCalls(t.Context(), marker, failure))
 	f.old.waitFor(`SELECT ARRAY(SELECT sent FROM marks) = '{false}'`)
