@@ -36,7 +36,7 @@ func (s *shardRunner) retryHandBack() shardState {
 		if refusals++; refusals == 1 {
 			refusedSince = time.Now()
 		}
-		if time.Since(refusedSince) > relay.config.Lease && !needsRepair(err) {
+		if time.Since(refusedSince) > relay.config.Lease && !isTemporary(err) {
 			return shardWaiting
 		}
 		backoff.Pause(s.ctx, pacing.StorePause(refusals))
@@ -48,7 +48,7 @@ func (s *shardRunner) retryHandBack() shardState {
 func (s *shardRunner) tryHandBack(ctx context.Context, h *handBack) (isRefused bool, err error) {
 	outage := s.r.relay.backoff.Do(ctx, func() error {
 		err = h.write()
-		isRefused = err != nil && h.isRefused(err)
+		isRefused = err != nil && ctx.Err() == nil && h.isRefused(err)
 		if isRefused {
 			return nil
 		}
@@ -60,10 +60,11 @@ func (s *shardRunner) tryHandBack(ctx context.Context, h *handBack) (isRefused b
 	return isRefused, err
 }
 
-// needsRepair reports whether an error of the store waits for an operator. It would stop the next lease, too.
-func needsRepair(err error) bool {
-	_, isOfShard := errors.AsType[*ShardError](err)
-	return isOfShard || errors.Is(err, contract.ErrDiskFull)
+// isTemporary reports whether a refusal ends by itself or by an operator's repair, and says nothing against the outcomes.
+func isTemporary(err error) bool {
+	_, needsRepair := errors.AsType[*ShardError](err)
+	isWait := errors.Is(err, contract.ErrLocked) || errors.Is(err, context.DeadlineExceeded)
+	return needsRepair || isWait || errors.Is(err, contract.ErrDiskFull)
 }
 
 // retryHandBackInStop tries once more. An unavailable store holds a stop up any longer only for the sake of running calls.

@@ -2,6 +2,7 @@ package poll_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -48,6 +49,28 @@ func TestHandBackEndsAStalledSettle(t *testing.T) {
 	for lease.(contract.CallKeeper[relay.Outcome]).HandBack(ctx, success) != nil { // a relay repeats it, too
 		must(t, ctx.Err())
 	}
+	must(t, lease.Close(t.Context()))
+}
+
+func TestHandBackNamesALockWait(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	store, err := poll.New(poll.Config{Pool: w.pool})
+	must(t, err)
+	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "reader", TTL: time.Second, Topics: []string{"**"}})
+	must(t, err)
+	w.enqueue(w.pool, "k", "m")
+	got, err := lease.Receive(t.Context(), 1)
+	must(t, err)
+	indexing := w.begin()
+	_, err = indexing.Exec(t.Context(), `LOCK postrider.parked IN SHARE MODE`)
+	must(t, err)
+
+	failure := []relay.Outcome{{Delivery: got[0], State: outbox.StateFailed, Attempts: 1}}
+	if err := lease.(contract.CallKeeper[relay.Outcome]).HandBack(t.Context(), failure); !errors.Is(err, contract.ErrLocked) {
+		t.Errorf("the error is %v", err)
+	}
+	must(t, indexing.Rollback(t.Context()))
 	must(t, lease.Close(t.Context()))
 }
 

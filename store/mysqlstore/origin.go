@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
@@ -113,5 +114,9 @@ func (e *engine) Write(ctx context.Context, origin int64, _ bool, fn func(contex
 	if origin != sqlstore.AnyOrigin {
 		ctx = context.WithValue(ctx, originKey{}, origin)
 	}
-	return markDiskFull(sqltx.InTx(ctx, e.db, func(tx *sql.Tx) error { return fn(ctx, tx) }))
+	err := sqltx.InTx(ctx, e.db, func(tx *sql.Tx) error { return fn(ctx, tx) })
+	if hasCode(err, codeLockTimeout) {
+		return fmt.Errorf("%w: %w", contract.ErrLocked, err)
+	}
+	return markDiskFull(err)
 }
