@@ -56,6 +56,7 @@ func (c *Choice) Step(own View, peers []Peer, log *slog.Logger) (yielded, mended
 				"fix", "check this relay's network and credentials; it resumes automatically")
 		}
 	case !slices.ContainsFunc(peers, Peer.works):
+		c.tryAt = now
 		c.comeBack(now, log, "no other relay is left")
 	case own.State == Unreachable:
 		c.unreachable, c.err = true, own.err
@@ -63,6 +64,9 @@ func (c *Choice) Step(own View, peers []Peer, log *slog.Logger) (yielded, mended
 		mended, c.tryAt = true, now
 		c.comeBack(now, log, "the destination answers again")
 	case !helped:
+		if !slices.ContainsFunc(peers, func(p Peer) bool { return p.State == Stuck || p.State == Troubled }) {
+			c.tryAt = now // the others have not failed on its messages
+		}
 		c.comeBack(now, log, "no other relay can send")
 	case !now.Before(c.tryAt):
 		c.comeBack(now, log, "the next probe is due")
@@ -74,8 +78,8 @@ func (c *Choice) Step(own View, peers []Peer, log *slog.Logger) (yielded, mended
 	return c.yielded, mended
 }
 
-// shouldYield wants a failure that came after the help was there. A Stuck relay that came back early
-// stays until its next try was due. So one message that all relays fail on moves ever more rarely.
+// shouldYield wants a failure that came after the help was there. A Stuck relay that came back early, because
+// the others fail too, stays until its next try was due. So one message that all relays fail on moves ever more rarely.
 func (c *Choice) shouldYield(own View, now time.Time) bool {
 	wait := patience
 	if own.untested {
