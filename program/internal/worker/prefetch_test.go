@@ -250,7 +250,7 @@ func TestUnstartedCallIsDeliveredAfterAPause(t *testing.T) {
 	})
 }
 
-// A discard replaces the lease, so the calls end under another one.
+// A discard replaces the lease, so the calls are left behind, and those that are given back come again from the store.
 func TestUnstartedCallIsDiscardedAlone(t *testing.T) {
 	withPrefetch(t, func(f *prefetchFixture) {
 		f.startPrefetch()
@@ -262,6 +262,7 @@ func TestUnstartedCallIsDiscardedAlone(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 		f.giveBackWaiting()
+		time.Sleep(prefetchWait)
 		f.respondToAll("ok")
 		if f.handled[key] != 0 || len(f.handled) != f.sent-1 {
 			f.Errorf("without key %s of %d, these were handled: %v", key, f.sent, f.handled)
