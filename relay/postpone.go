@@ -14,7 +14,7 @@ func (w *worker) mustPostpone(it *item) bool {
 	return (!it.turn.free && w.order.awaitsCall(it.key)) || w.order.followsRetried(it) || w.r.left.delays(it)
 }
 
-// offerPostponed offers the postponed messages again. It blocks those whose key has waited for a call in vain.
+// offerPostponed offers the postponed messages again. It blocks those whose key is still closed, and awaits no call any more.
 // Requires route.mu.
 func (w *worker) offerPostponed() {
 	postponed := w.postponed

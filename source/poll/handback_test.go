@@ -17,10 +17,10 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// The end of a settle never reaches the server, so its session keeps the lock on the cursor's row.
-func TestHandBackEndsAStalledSettle(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
+// leaseWithMessage returns a lease that has received one message. It is short, so its waits for locks are, too.
+func (w *world) leaseWithMessage() (relay.Lease, relay.Delivery) {
+	t := w.tb
+	t.Helper()
 	store, err := poll.New(poll.Config{Pool: w.pool})
 	must(t, err)
 	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "reader", TTL: time.Second, Topics: []string{"**"}})
@@ -28,6 +28,14 @@ func TestHandBackEndsAStalledSettle(t *testing.T) {
 	w.enqueue(w.pool, "k", "m")
 	got, err := lease.Receive(t.Context(), 1)
 	must(t, err)
+	return lease, got[0]
+}
+
+// The end of a settle never reaches the server, so its session keeps the lock on the cursor's row.
+func TestHandBackEndsAStalledSettle(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	lease, delivery := w.leaseWithMessage()
 
 	stalled, err := pgconn.Connect(t.Context(), w.url)
 	must(t, err)
@@ -45,7 +53,7 @@ func TestHandBackEndsAStalledSettle(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 	defer cancel()
-	success := []relay.Outcome{{Delivery: got[0], State: outbox.StateSent}}
+	success := []relay.Outcome{{Delivery: delivery, State: outbox.StateSent}}
 	for lease.(contract.CallKeeper[relay.Outcome]).HandBack(ctx, success) != nil { // a relay repeats it, too
 		must(t, ctx.Err())
 	}
@@ -55,18 +63,12 @@ func TestHandBackEndsAStalledSettle(t *testing.T) {
 func TestHandBackNamesALockWait(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	store, err := poll.New(poll.Config{Pool: w.pool})
-	must(t, err)
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "reader", TTL: time.Second, Topics: []string{"**"}})
-	must(t, err)
-	w.enqueue(w.pool, "k", "m")
-	got, err := lease.Receive(t.Context(), 1)
-	must(t, err)
+	lease, delivery := w.leaseWithMessage()
 	indexing := w.begin()
-	_, err = indexing.Exec(t.Context(), `LOCK postrider.parked IN SHARE MODE`)
+	_, err := indexing.Exec(t.Context(), `LOCK postrider.parked IN SHARE MODE`)
 	must(t, err)
 
-	failure := []relay.Outcome{{Delivery: got[0], State: outbox.StateFailed, Attempts: 1}}
+	failure := []relay.Outcome{{Delivery: delivery, State: outbox.StateFailed, Attempts: 1}}
 	if err := lease.(contract.CallKeeper[relay.Outcome]).HandBack(t.Context(), failure); !errors.Is(err, contract.ErrLocked) {
 		t.Errorf("the error is %v", err)
 	}
