@@ -17,7 +17,7 @@ const failingMakefile = `
 test-all: ; @scripts/test-all.sh $(PARTS)
 check: ; @scripts/test.sh check
 test: ; @scripts/test.sh core
-tools compat build: ; @:
+tools build: ; @:
 `
 
 const failingTestScript = `#!/bin/sh
