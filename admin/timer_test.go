@@ -211,7 +211,7 @@ func TestDiscardDeletesOnlyTheCountedTimers(t *testing.T) {
 			f.Errorf("the dry run is %+v", counted)
 		}
 
-		_, err = f.store.Timers().(timers.Firer).Fire(ctx)
+		_, err = f.store.Timers().Fire(ctx)
 		f.check(err)
 		f.schedule(outbox.Message{Topic: "t", Key: "replaced"})
 		f.schedule(outbox.Message{Topic: "t", Key: "same-id", ID: id})
@@ -248,7 +248,7 @@ func TestShowFindsATimerUntilItFires(t *testing.T) {
 			f.Errorf("the timer is %+v", all)
 		}
 		time.Sleep(time.Minute)
-		_, err = f.store.Timers().(timers.Firer).Fire(ctx)
+		_, err = f.store.Timers().Fire(ctx)
 		f.check(err)
 		if all, err = f.Show(ctx, id); err != nil || all[0].Timer != nil || all[0].Place.Seq == 0 {
 			f.Errorf("the message is %+v, %v", all, err)

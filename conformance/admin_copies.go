@@ -91,9 +91,6 @@ func adminCopyTests[Tx any]() []storeTest[Tx] {
 			r.whole(m, r.expect(lease, m.Type)[0])
 		}},
 		{name: "a replay of a skipped message keeps all fields", run: func(r *storeRig[Tx]) {
-			if r.coverage() == nil {
-				r.t.Skip("only the stores of this module know which messages a route has skipped")
-			}
 			m := r.enqueueFull()
 			r.enqueue(outbox.Message{Topic: "other", Type: "later"})
 			lease := r.acquire(topics("other"))

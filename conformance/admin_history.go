@@ -13,7 +13,7 @@ import (
 )
 
 // AdminHistory tests a store that is an admin.KeyReader, an admin.Historian and a
-// relay.ReceiptKeeper, and that stores the class of each error. It needs Harness.Admin.
+// relay.Store, and that stores the class of each error. It needs Harness.Admin.
 func AdminHistory[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, []storeTest[Tx]{
 		{name: "failures by cause", run: testCauses[Tx]},
@@ -147,16 +147,12 @@ func testChanged[Tx any](r *storeRig[Tx]) {
 func testReceipts[Tx any](r *storeRig[Tx]) {
 	r.enqueue(message("", "a"))
 	d := r.take(r.acquire(), 1)[0]
-	keeper, ok := r.h.Store.(relay.ReceiptKeeper)
-	if !ok {
-		r.tb.Fatal("the store keeps no receipts")
-	}
 	receipt := relay.Receipt{Seq: d.Seq, ID: d.Message.ID, Destination: "orders", BrokerID: "3/4711"}
-	r.ok("keep", keeper.KeepReceipts(r.ctx, "route", 0, []relay.Receipt{receipt}))
+	r.ok("keep", r.h.Store.KeepReceipts(r.ctx, "route", 0, []relay.Receipt{receipt}))
 	if all := r.history(d).Receipts; len(all) != 1 || all[0].BrokerID != "3/4711" || all[0].Destination != "orders" || all[0].At.IsZero() {
 		r.tb.Errorf("receipts: %+v", all)
 	}
-	r.ok("replace", keeper.KeepReceipts(r.ctx, "route", 0, []relay.Receipt{receipt, {Seq: d.Seq + relay.ReceiptSlots}}))
+	r.ok("replace", r.h.Store.KeepReceipts(r.ctx, "route", 0, []relay.Receipt{receipt, {Seq: d.Seq + relay.ReceiptSlots}}))
 	if all := r.history(d).Receipts; len(all) != 0 {
 		r.tb.Errorf("a newer message has not replaced %+v", all)
 	}

@@ -40,14 +40,10 @@ func adminRouteTests[Tx any]() []storeTest[Tx] {
 			r.is(err, admin.ErrNoRoute)
 		}},
 		{name: "a paused route is on the roster as such", run: func(r *storeRig[Tx]) {
-			sharer, ok := r.h.Store.(relay.Sharer)
-			if !ok {
-				r.t.Skip("the store has no roster")
-			}
 			r.close(r.acquire())
 			_, err := r.admin().Pause(r.ctx, "route", "anna", "")
 			r.ok("pause", err)
-			roster, err := sharer.Look(r.ctx, relay.Member{Owner: "one", Routes: []string{"route"}}, longTTL)
+			roster, err := r.h.Store.Look(r.ctx, relay.Member{Owner: "one", Routes: []string{"route"}}, longTTL)
 			r.ok("look at the roster", err)
 			if !slices.Equal(roster.Paused, []string{"route"}) {
 				r.tb.Errorf("paused: %q", roster.Paused)

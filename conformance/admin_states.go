@@ -65,9 +65,6 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 			}
 		}},
 		{name: "messages are pending on a shard that the route has never read", shards: 2, run: func(r *storeRig[Tx]) {
-			if r.coverage() == nil {
-				r.t.Skip("only the stores of this module know a route's topics without its cursor")
-			}
 			r.close(r.acquire(topics("orders")))
 			for _, key := range numbered(20) {
 				r.enqueue(message(key, key), outbox.Message{Topic: "typo", Key: key})

@@ -45,9 +45,6 @@ func (r *storeRig[Tx]) relaySends(name string, patterns []string, want ...string
 // those of its messages that have the type "junk" are discarded.
 func (r *storeRig[Tx]) discardUnrouted() {
 	r.tb.Helper()
-	if r.coverage() == nil {
-		r.t.Skip("only the stores of this module have unrouted messages")
-	}
 	r.relaySends("mail", []string{"orders"})
 	junk := outbox.Message{Topic: "sms", Key: "k", Type: "junk", Payload: []byte("text")}
 	later := junk
@@ -64,7 +61,7 @@ func (r *storeRig[Tx]) discardUnrouted() {
 func (r *storeRig[Tx]) narrowAtOnce(name, topic string) {
 	r.tb.Helper()
 	narrow := coverage.Subscriber{Owner: "narrow", Topics: []string{topic}, Lease: time.Second}
-	r.ok("change the topics", coverage.Update(r.ctx, r.coverage(), 0, []string{name}, func(c *coverage.Cursor, tail int64) {
+	r.ok("change the topics", coverage.Update(r.ctx, r.h.Store.Coverage(), 0, []string{name}, func(c *coverage.Cursor, tail int64) {
 		c.Subscribe(narrow, tail)
 		c.Now += time.Hour.Microseconds()
 		c.Subscribe(narrow, tail)
@@ -76,9 +73,6 @@ func (r *storeRig[Tx]) narrowAtOnce(name, topic string) {
 // sent the first, but lost the topic before the second. Both are discarded on mail.
 func (r *storeRig[Tx]) discardDebt() {
 	r.tb.Helper()
-	if r.coverage() == nil {
-		r.t.Skip("only the stores of this module have unrouted messages")
-	}
 	r.relaySends("mail", []string{"orders", "sms"})
 	r.enqueue(outbox.Message{Topic: "sms", Type: "moved"})
 	r.relaySends("texts", []string{"sms"}, "moved")
@@ -96,7 +90,7 @@ func (r *storeRig[Tx]) discardDebt() {
 // storeDiscardsAsV070 leaves only the fields that releases up to v0.7.0 have stored of a discard.
 func (r *storeRig[Tx]) storeDiscardsAsV070() {
 	r.tb.Helper()
-	r.ok("rewrite the discards", r.coverage().Write(r.ctx, func(w coverage.Writer) error {
+	r.ok("rewrite the discards", r.h.Store.Coverage().Write(r.ctx, func(w coverage.Writer) error {
 		row, err := w.Shard(r.ctx, 0)
 		if err != nil {
 			return err
@@ -203,9 +197,6 @@ func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 			r.laterRoutesSend("moved")
 		}},
 		{name: "a route that had the topic already sends them", run: func(r *storeRig[Tx]) {
-			if r.coverage() == nil {
-				r.t.Skip("only the stores of this module have unrouted messages")
-			}
 			r.relaySends("behind", []string{"sms"})
 			r.relaySends("mail", both)
 			r.enqueue(outbox.Message{Topic: "sms", Type: "owed"})

@@ -13,7 +13,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Retention tests stores that implement relay.Cleaner. A message must be deleted in time once
+// Retention tests Clean. A message must be deleted in time once
 // no route needs it, and never before.
 func Retention[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, slices.Concat(retentionTests[Tx](), parkedRetentionTests[Tx]()))
@@ -32,12 +32,8 @@ func (r *storeRig[Tx]) clean(keep relay.Retention) {
 
 func (r *storeRig[Tx]) cleanFrom(store relay.Store, keep relay.Retention) {
 	r.tb.Helper()
-	cleaner, ok := store.(relay.Cleaner)
-	if !ok {
-		r.tb.Fatalf("%T is no relay.Cleaner", store)
-	}
 	for more := true; more; {
-		cleaned, err := cleaner.Clean(r.ctx, keep)
+		cleaned, err := store.Clean(r.ctx, keep)
 		r.ok("clean", err)
 		more = cleaned.More
 	}
@@ -108,11 +104,7 @@ func retentionTests[Tx any]() []storeTest[Tx] {
 			r.expect(r.acquire(route("idle")), "a", "b")
 		}},
 		{name: "nothing while a relay's route has not begun", run: func(r *storeRig[Tx]) {
-			sharer, ok := r.h.Store.(relay.Sharer)
-			if !ok {
-				return
-			}
-			_, err := sharer.Look(r.ctx, relay.Member{Owner: "another", Routes: []string{"route", "coming"}}, longTTL)
+			_, err := r.h.Store.Look(r.ctx, relay.Member{Owner: "another", Routes: []string{"route", "coming"}}, longTTL)
 			r.ok("look", err)
 			r.enqueue(messages("k", "a")...)
 			lease := r.acquire()
@@ -176,7 +168,7 @@ func retentionTests[Tx any]() []storeTest[Tx] {
 			for i, store := range []relay.Store{r.h.Store, r.second()} {
 				go func() {
 					for more := true; more; {
-						did, err := store.(relay.Cleaner).Clean(r.ctx, atOnce)
+						did, err := store.Clean(r.ctx, atOnce)
 						cleaned[i] += did.Log
 						more = did.More
 						if err != nil {

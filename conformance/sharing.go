@@ -10,11 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
-// Sharing tests stores that implement relay.Sharer. It tests which relays are listed as running, in
+// Sharing tests the roster: which relays are listed as running, in
 // which order and for how long, and which routes are paused. It needs Harness.SetPaused.
 func Sharing[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, sharingTests[Tx]())
@@ -125,7 +124,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 				all.Go(func() {
 					for range 10 {
 						self := relay.Member{Owner: fmt.Sprint("relay ", i), Routes: []string{"route"}}
-						if _, err := stores[i%2].(relay.Sharer).Look(r.ctx, self, longTTL); err != nil {
+						if _, err := stores[i%2].Look(r.ctx, self, longTTL); err != nil {
 							errs <- err
 							return
 						}
@@ -166,11 +165,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 				for i := range troubles {
 					troubles[i].Since, troubles[i].Last = ahead.Add(-time.Minute), ahead
 				}
-				reporter, ok := r.h.Store.(relay.Reporter)
-				if !ok {
-					r.tb.Fatalf("%T is no relay.Reporter", r.h.Store)
-				}
-				r.ok("report", reporter.Report(r.ctx, owner, relay.Report{At: ahead, Troubles: troubles}))
+				r.ok("report", r.h.Store.Report(r.ctx, owner, relay.Report{At: ahead, Troubles: troubles}))
 			}
 			shard := 0
 			report("one", relay.Trouble{Route: "route", Destination: `späte "Post"`, Class: "unavailable", Alarm: true, Error: "WRONGPASS \x00 'x'", Count: 7},
@@ -202,20 +197,16 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 			r.otherRelaysRead("one", 0)
 		}},
 		{name: "a new route continues from another route's position", run: func(r *storeRig[Tx]) {
-			store, ok := r.h.Store.(relay.Continuer)
-			if !ok {
-				r.tb.Fatalf("%T is no relay.Continuer", r.h.Store)
-			}
 			before := func(route string, topics ...string) (n int64) {
 				r.tb.Helper()
-				all, err := store.Before(r.ctx, route, topics)
+				all, err := r.h.Store.Before(r.ctx, route, topics)
 				r.ok("before", err)
 				for _, p := range all {
 					n += p.Messages
 				}
 				return n
 			}
-			proceed := func(route, from string) (bool, error) { return store.Continue(r.ctx, route, from) }
+			proceed := func(route, from string) (bool, error) { return r.h.Store.Continue(r.ctx, route, from) }
 			r.enqueue(message("k", "a"), message("k", "b"), message("k", "c"), message("", "d"), message("", "e"))
 			lease := r.acquire()
 			got := r.take(lease, 4)
@@ -287,23 +278,14 @@ func (r *storeRig[Tx]) roster(store relay.Store, owner string) seenRoster[Tx] {
 
 func (r *storeRig[Tx]) look(store relay.Store, self relay.Member, ttl time.Duration) relay.Roster {
 	r.tb.Helper()
-	roster, err := r.sharer(store).Look(r.ctx, self, ttl)
+	roster, err := store.Look(r.ctx, self, ttl)
 	r.ok("look", err)
 	return roster
 }
 
 func (r *storeRig[Tx]) leave(store relay.Store, owner string) {
 	r.tb.Helper()
-	r.ok("leave", r.sharer(store).Leave(r.ctx, owner))
-}
-
-func (r *storeRig[Tx]) sharer(store relay.Store) relay.Sharer {
-	r.tb.Helper()
-	sharer, ok := store.(relay.Sharer)
-	if !ok {
-		r.tb.Fatalf("%T is no relay.Sharer", store)
-	}
-	return sharer
+	r.ok("leave", store.Leave(r.ctx, owner))
 }
 
 // tick waits until the store's clock has moved. Some clocks tick in milliseconds.
@@ -342,10 +324,7 @@ func (s seenRoster[Tx]) pauses(want ...string) {
 // offer that.
 func (r *storeRig[Tx]) otherRelaysRead(owner string, troubles int) {
 	r.tb.Helper()
-	reader, ok := r.second().(contract.ReportReader)
-	if !ok {
-		return
-	}
+	reader := r.second()
 	all, err := reader.Reports(r.ctx)
 	r.ok("reports", err)
 	var report relay.Report

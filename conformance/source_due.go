@@ -14,7 +14,6 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -322,7 +321,7 @@ func (r *storeRig[Tx]) sleepUntil(t time.Time) { time.Sleep(t.Sub(r.now()) + 3*t
 func (r *storeRig[Tx]) sendAll(lease relay.Lease, n int, singleRun bool) (order []string) {
 	ctx, cancel := context.WithTimeout(r.ctx, 5*time.Minute)
 	defer cancel()
-	if _, supported := wrap.As[contract.Finisher](lease); singleRun && supported {
+	if singleRun {
 		ctx = contract.WithSingleRun(ctx)
 	}
 	for limit := 4; len(order) < n; limit = min(4*limit, 256) {

@@ -11,11 +11,7 @@ import (
 func deathTests[Tx any]() []storeTest[Tx] {
 	deaths := func(r *storeRig[Tx], lease relay.Lease, want int) {
 		r.tb.Helper()
-		counter, ok := lease.(relay.DeathCounter)
-		if !ok {
-			r.tb.Fatalf("the lease does not count deaths")
-		}
-		if got := counter.Deaths(); got != want {
+		if got := lease.Deaths(); got != want {
 			r.tb.Fatalf("%d deaths, want %d", got, want)
 		}
 	}
@@ -54,7 +50,7 @@ func deathTests[Tx any]() []storeTest[Tx] {
 			r.acquire()
 			lease := r.acquire()
 			deaths(r, lease, 1)
-			lease.(relay.DeathCounter).Survived()
+			lease.Survived()
 			r.settle(lease)
 			deaths(r, lease, 1)
 			deaths(r, r.acquire(), 1)

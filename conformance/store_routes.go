@@ -55,9 +55,6 @@ func routeTests[Tx any]() []storeTest[Tx] {
 		}},
 		{name: "a lease with new topics counts what the route has passed", run: func(r *storeRig[Tx]) {
 			lease := r.acquire(topics("wanted"))
-			if _, ok := lease.(relay.PassedCounter); !ok {
-				return // it is optional
-			}
 			other, wanted, late := message("k", "other"), message("k", "wanted"), message("k", "late")
 			other.Topic, wanted.Topic, late.Topic = "other", "wanted", "wanted"
 			r.enqueue(other, other, other, wanted, late)
@@ -72,7 +69,7 @@ func routeTests[Tx any]() []storeTest[Tx] {
 			} {
 				r.close(lease)
 				lease = r.acquire(topics(tc.topics...))
-				got, err := lease.(relay.PassedCounter).Passed(r.ctx)
+				got, err := lease.Passed(r.ctx)
 				r.ok("count", err)
 				if !reflect.DeepEqual(got, tc.want) {
 					r.tb.Errorf("topics %v: %+v, want %+v", tc.topics, got, tc.want)

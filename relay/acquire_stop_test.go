@@ -40,7 +40,7 @@ func TestStopReleasesALeaseThatIsBeingTaken(t *testing.T) {
 		if err != nil {
 			t.Fatalf("the next relay gets no lease: %v", err)
 		}
-		if crashes := lease.(relay.DeathCounter).Deaths(); crashes != 0 {
+		if crashes := lease.Deaths(); crashes != 0 {
 			t.Errorf("the next relay counts %d crashes", crashes)
 		}
 	})

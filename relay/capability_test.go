@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A store, lease or publisher may be behind a wrapper, such as one that measures:
+// A publisher may be behind a wrapper, such as one that measures:
 // no code here may ask one by itself whether it can do something more.
 func TestCapabilitiesAreLookedForBehindWrappers(t *testing.T) {
 	files := token.NewFileSet()
@@ -39,7 +39,7 @@ func TestCapabilitiesAreLookedForBehindWrappers(t *testing.T) {
 			}
 		}
 	}
-	for _, known := range []string{"Sharer", "Cleaner", "Recaller", "DeathCounter", "Resolver"} {
+	for _, known := range []string{"Store", "Resolver"} {
 		if !interfaces[known] {
 			t.Errorf("%s was not found", known)
 		}

@@ -23,8 +23,6 @@ type oneShardFails struct {
 	mended           atomic.Bool
 }
 
-func (s *oneShardFails) Unwrap() relay.Store { return s.Store }
-
 func (s *oneShardFails) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	if s.mended.Load() || claim.Shard != s.shard {
 		return s.Store.Acquire(ctx, claim)
@@ -43,8 +41,6 @@ type cannotReceive struct {
 	relay.Lease
 	err error
 }
-
-func (l *cannotReceive) Unwrap() relay.Lease { return l.Lease }
 
 func (l *cannotReceive) Receive(context.Context, int) ([]relay.Delivery, error) { return nil, l.err }
 

@@ -196,7 +196,7 @@ func TestBacklogFlowsAfterTwoCrashes(t *testing.T) {
 		n.config.Limits.InFlightMessages, n.config.Lease = 0, time.Second
 		n.burst(5000)
 		for range 2 {
-			store := &faultyStore{Store: n.store, recalls: true}
+			store := &faultyStore{Store: n.store}
 			n.config.Store = store
 			n.start()
 			time.Sleep(500 * time.Millisecond)

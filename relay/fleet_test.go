@@ -2,7 +2,6 @@ package relay_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -10,60 +9,10 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/membroker"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
 )
-
-// sharing is a faulty store with a roster.
-type sharing struct {
-	*faultyStore
-	blind atomic.Bool // the roster alone does not answer
-}
-
-// Coverage has no faults here. The simulation gives it some.
-func (s *sharing) Coverage() any { return s.Store.(contract.CoverageKeeper).Coverage() }
-
-// Timers has no faults here either.
-func (s *sharing) Timers() any { return s.Store.(contract.TimerKeeper).Timers() }
-
-func (s *sharing) sharer() (relay.Sharer, error) {
-	if s.blind.Load() {
-		return nil, errors.New("permission denied for table member")
-	}
-	return s.Store.(relay.Sharer), s.check(false)
-}
-
-func (s *sharing) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
-	sharer, err := s.sharer()
-	if err != nil {
-		return relay.Roster{}, err
-	}
-	return sharer.Look(ctx, self, ttl)
-}
-
-func (s *sharing) Leave(ctx context.Context, owner string) error {
-	sharer, err := s.sharer()
-	if err != nil {
-		return err
-	}
-	return sharer.Leave(ctx, owner)
-}
-
-func (s *sharing) Report(ctx context.Context, owner string, r relay.Report) error {
-	if _, err := s.sharer(); err != nil {
-		return err
-	}
-	return s.Store.(relay.Reporter).Report(ctx, owner, r)
-}
-
-func (s *sharing) Reports(ctx context.Context) (map[string][]byte, error) {
-	if _, err := s.sharer(); err != nil {
-		return nil, err
-	}
-	return s.Store.(contract.ReportReader).Reports(ctx)
-}
 
 // fleet is several relays on one store, with a stream of messages.
 type fleet struct {
@@ -77,7 +26,7 @@ type fleet struct {
 // sailor is one relay of a fleet.
 type sailor struct {
 	*relay.Relay
-	store *sharing
+	store *faultyStore
 	dead  atomic.Bool
 	stop  func() error
 }
@@ -90,7 +39,7 @@ func newFleet(t *testing.T, shards int) *fleet {
 
 func (f *fleet) join(name string, routes ...string) *sailor {
 	f.t.Helper()
-	s := &sailor{store: &sharing{faultyStore: &faultyStore{Store: f.store}}}
+	s := &sailor{store: &faultyStore{Store: f.store}}
 	return f.joinWith(name, s, s.store, routes...)
 }
 

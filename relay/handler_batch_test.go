@@ -367,7 +367,7 @@ func TestOverrunOfABatchSpendsOnlyTheSlowMessagesAttempts(t *testing.T) {
 func (f *batchFixture) crashOnNumber(number int, most int64) {
 	var crashes atomic.Int64
 	for crashed := true; crashed; {
-		store := &faultyStore{Store: f.store, recalls: true}
+		store := &faultyStore{Store: f.store}
 		f.config.Store = store
 		f.onNumber(number, func(ctx context.Context) error {
 			if crashes.Add(1) > most {

@@ -7,6 +7,7 @@ import (
 )
 
 type recyclingLease struct {
+	Lease
 	got [][]Delivery
 }
 

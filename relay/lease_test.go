@@ -201,7 +201,7 @@ func TestTakeOver(t *testing.T) {
 			time.Sleep(100 * time.Millisecond) // longer than several leases
 		}
 		time.Sleep(time.Second)
-		if a, b := a.Stats().Routes[0], b.Stats().Routes[0]; a.ShardsHeld != 4 || b.ShardsHeld != 0 || b.LeasesLost+a.LeasesLost != 0 {
+		if a, b := a.Stats().Routes[0], b.Stats().Routes[0]; a.ShardsHeld != 2 || b.ShardsHeld != 2 || b.LeasesLost+a.LeasesLost != 0 {
 			t.Errorf("a %+v\nb %+v", a, b)
 		}
 		dead.Store(true)
@@ -311,8 +311,6 @@ type clockStore struct {
 	deadline func(time.Time) time.Time
 }
 
-func (s *clockStore) Unwrap() relay.Store { return s.Store }
-
 func (s *clockStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return clockLease{lease, s}, err
@@ -322,8 +320,6 @@ type clockLease struct {
 	relay.Lease
 	store *clockStore
 }
-
-func (l clockLease) Unwrap() relay.Lease { return l.Lease }
 
 func (l clockLease) Deadline() time.Time { return l.store.deadline(l.Lease.Deadline()) }
 

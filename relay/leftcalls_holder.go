@@ -100,11 +100,9 @@ func (l *leftCalls) holder() *worker {
 func (l *leftCalls) wakeHolder() {
 	r := l.w.r
 	r.mu.Lock()
-	w := l.holder()
-	r.mu.Unlock()
-	if w != nil && w.can.recaller != nil {
-		w.settler.tryRecall([]int64{0}) // no message has this number, but a lease looks for due ones after a recall
-		signal(w.settler.renewNow)
+	defer r.mu.Unlock()
+	if w := l.holder(); w != nil {
+		w.settler.lookForDue()
 	}
 }
 

@@ -24,7 +24,7 @@ func TestParkedWhileAwayKeepTheOrder(t *testing.T) {
 	testsize.Slow(t)
 	for name, key := range map[string]func(int, int) string{"without keys": noKey, "seven keys each": someKeys, "one key each": fewKeys} {
 		for _, fault := range []string{"away", "hangs"} {
-			for _, mode := range []string{"called back", "not called back", "restart"} {
+			for _, mode := range []string{"called back", "restart"} {
 				t.Run(fmt.Sprintf("%s/%s/%s", name, fault, mode), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) { parkedAndBack(t, faults[fault], key, mode) })
 				})
@@ -44,7 +44,7 @@ func parkedAndBack(t *testing.T, fault fault, key func(int, int) string, mode st
 	}})
 	before, n := testsize.Pick(40, 100), testsize.Pick(280, 2000)
 	config := relay.Config{
-		Store:  &faultyStore{Store: store, recalls: mode == "called back"},
+		Store:  store,
 		Limits: relay.Limits{InFlightMessages: 2 * before}, Routes: []relay.Route{route},
 	}
 	r, stop := start(t, config)
@@ -164,42 +164,38 @@ func fillTheParking(t *testing.T, key func(int, int) string) {
 // calls.
 func TestManyParkedDoNotSpin(t *testing.T) {
 	testsize.Slow(t)
-	for _, recalls := range []bool{false, true} {
-		t.Run(fmt.Sprint("called back=", recalls), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				store, broker := memstore.New(memstore.Options{}), membroker.New()
-				var calls atomic.Int64
-				r, stop := start(t, relay.Config{
-					Store: &faultyStore{Store: store, recalls: recalls}, Limits: relay.Limits{InFlightMessages: 500},
-					Routes: []relay.Route{queues(&membroker.Publisher{Broker: broker, Before: func(ctx context.Context, m outbox.Message) error {
-						if m.Topic == "q1" {
-							calls.Add(1)
-							return outbox.Unavailable(errAway)
-						}
-						return nil
-					}})},
-				})
-				n := testsize.Pick(2500, 10_000)
-				fill(t, store, 2, n, noKey)
-				time.Sleep(time.Minute)
-				if got := len(broker.Messages("q0")); got != n {
-					t.Errorf("%d messages arrived at the other destination, want %d", got, n)
+	synctest.Test(t, func(t *testing.T) {
+		store, broker := memstore.New(memstore.Options{}), membroker.New()
+		var calls atomic.Int64
+		r, stop := start(t, relay.Config{
+			Store: store, Limits: relay.Limits{InFlightMessages: 500},
+			Routes: []relay.Route{queues(&membroker.Publisher{Broker: broker, Before: func(ctx context.Context, m outbox.Message) error {
+				if m.Topic == "q1" {
+					calls.Add(1)
+					return outbox.Unavailable(errAway)
 				}
-				before, tried := r.Stats().Routes[0].Pending, calls.Load()
-				minutes := testsize.Pick(2, 10)
-				time.Sleep(time.Duration(minutes) * time.Minute)
-				again, tried := r.Stats().Routes[0].Pending-before, calls.Load()-tried
-				t.Logf("of %d messages, in %d minutes: parked again %d times, tried %d times", n, minutes, again, tried)
-				if again > uint64(10_000*minutes) { // about a hundred come back each second, however many there are
-					t.Errorf("parked again %d times in %d minutes", again, minutes)
-				}
-				if tried > int64(10*minutes) {
-					t.Errorf("tried %d times in %d minutes", tried, minutes)
-				}
-				if err := stop(); err != nil {
-					t.Error(err)
-				}
-			})
+				return nil
+			}})},
 		})
-	}
+		n := testsize.Pick(2500, 10_000)
+		fill(t, store, 2, n, noKey)
+		time.Sleep(time.Minute)
+		if got := len(broker.Messages("q0")); got != n {
+			t.Errorf("%d messages arrived at the other destination, want %d", got, n)
+		}
+		before, tried := r.Stats().Routes[0].Pending, calls.Load()
+		minutes := testsize.Pick(2, 10)
+		time.Sleep(time.Duration(minutes) * time.Minute)
+		again, tried := r.Stats().Routes[0].Pending-before, calls.Load()-tried
+		t.Logf("of %d messages, in %d minutes: parked again %d times, tried %d times", n, minutes, again, tried)
+		if again > uint64(10_000*minutes) { // about a hundred come back each second, however many there are
+			t.Errorf("parked again %d times in %d minutes", again, minutes)
+		}
+		if tried > int64(10*minutes) {
+			t.Errorf("tried %d times in %d minutes", tried, minutes)
+		}
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+	})
 }

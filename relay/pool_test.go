@@ -13,7 +13,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -160,13 +159,11 @@ func (s *lockedStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lea
 	return lockedLease{lease, s}, err
 }
 
-func (l lockedLease) Unwrap() relay.Lease { return l.Lease }
-
 func (l lockedLease) HandBack(ctx context.Context, outcomes []relay.Outcome) error {
 	if l.store.locked.Load() {
 		return sql.ErrConnDone
 	}
-	return l.Lease.(contract.CallKeeper[relay.Outcome]).HandBack(ctx, outcomes)
+	return l.Lease.HandBack(ctx, outcomes)
 }
 
 func (l lockedLease) Settle(ctx context.Context, outcomes []relay.Outcome) error {

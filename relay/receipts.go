@@ -12,14 +12,6 @@ import (
 	"github.com/postrider/postrider/relay/internal/incident"
 )
 
-// ReceiptKeeper is an optional interface of a Store. Routes with Receipts need it. It is safe for
-// concurrent use. If a Lease implements it too, the relay calls the lease's method.
-type ReceiptKeeper interface {
-	// KeepReceipts stores receipts of one shard of a route. A receipt replaces the one whose
-	// sequence number is the same modulo ReceiptSlots.
-	KeepReceipts(ctx context.Context, route string, shard int, receipts []Receipt) error
-}
-
 // ReceiptSlots is the maximum number of receipts for each shard of a route.
 const ReceiptSlots = 100_000
 
@@ -38,9 +30,9 @@ const receiptPause = time.Minute
 
 // keepReceipts stores the receipts of outcomes that are committed. Receipts are only for people,
 // so an error must not stop the messages.
-func (s *settler) keepReceipts(keeper ReceiptKeeper, outcomes []Outcome) {
+func (s *settler) keepReceipts(outcomes []Outcome) {
 	r := s.w.r
-	if !r.Receipts || keeper == nil || time.Since(s.receiptsFailed) < receiptPause {
+	if !r.Receipts || time.Since(s.receiptsFailed) < receiptPause {
 		return
 	}
 	receipts := r.receiptsOf(outcomes)
@@ -49,7 +41,7 @@ func (s *settler) keepReceipts(keeper ReceiptKeeper, outcomes []Outcome) {
 	}
 	ctx, cancel := context.WithTimeout(r.relay.recording, r.relay.config.Lease/6)
 	defer cancel()
-	if err := keeper.KeepReceipts(ctx, r.Name, s.w.shard, receipts); err != nil {
+	if err := r.relay.config.Store.KeepReceipts(ctx, r.Name, s.w.shard, receipts); err != nil {
 		s.receiptsFailed = time.Now()
 		r.log.Warn("cannot store receipts: messages are sent without them for a minute", "shard", s.w.shard, "error", describe(err),
 			"fix", incident.CheckDatabase(r.relay.config.Command))

@@ -161,6 +161,8 @@ func (l halfBrokenLease) Receive(ctx context.Context, limit int) ([]relay.Delive
 
 func (l halfBrokenLease) Settle(context.Context, []relay.Outcome) error { return errTest }
 
+func (l halfBrokenLease) HandBack(context.Context, []relay.Outcome) error { return errTest }
+
 func TestTroubleOfTheStoreSaysWhetherRecordingFailed(t *testing.T) {
 	for _, recording := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

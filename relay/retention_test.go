@@ -18,8 +18,8 @@ type unreadableCursors struct {
 	unreadable *atomic.Bool
 }
 
-func (s unreadableCursors) Coverage() any {
-	return unreadableTables{s.Store.Coverage().(coverage.Tables), s.unreadable}
+func (s unreadableCursors) Coverage() coverage.Tables {
+	return unreadableTables{s.Store.Coverage(), s.unreadable}
 }
 
 type unreadableTables struct {

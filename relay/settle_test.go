@@ -27,14 +27,10 @@ func (s *slowStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease
 	return &slowLease{lease, s.row}, nil
 }
 
-func (s *slowStore) Unwrap() relay.Store { return s.Store }
-
 type slowLease struct {
 	relay.Lease
 	row time.Duration
 }
-
-func (l *slowLease) Unwrap() relay.Lease { return l.Lease }
 
 func (l *slowLease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	var takes time.Duration

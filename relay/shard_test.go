@@ -21,8 +21,6 @@ type watchedStore struct {
 	last atomic.Pointer[weak.Pointer[slowLease]]
 }
 
-func (s *watchedStore) Unwrap() relay.Store { return s.Store }
-
 func (s *watchedStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	if err != nil {

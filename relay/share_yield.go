@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/yield"
@@ -12,8 +11,7 @@ import (
 )
 
 // A relay that cannot send on a route takes the route out of its entry on the roster. All relays then
-// divide the shards without it, also those of older versions. Package yield decides when. The
-// relays learn each other's states from their reports.
+// divide the shards without it. Package yield decides when. The relays learn each other's states from their reports.
 
 // A rate limit is never a reason to yield. Ambiguous errors are a reason once 16 messages in a row are refused. If
 // the destination has never given this relay a clear answer, two refused messages suffice, or one error that
@@ -27,12 +25,12 @@ const readReportsEvery = 2 * time.Second
 
 // readReports refreshes l.reports at most once per readReportsEvery. After an error nothing is known about the others.
 func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
-	if l.reader == nil || len(roster.Members) < 2 || time.Since(l.readAt) < readReportsEvery {
+	if l.relay.once != nil || len(roster.Members) < 2 || time.Since(l.readAt) < readReportsEvery {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.relay.config.Lease/3)
 	defer cancel()
-	texts, err := l.reader.Reports(ctx)
+	texts, err := l.store.Reports(ctx)
 	if err != nil {
 		l.relay.config.Logger.Debug("cannot read the reports of other relays", "error", describe(err))
 	}
@@ -53,7 +51,7 @@ func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
 func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
 	all := map[string][]yield.Peer{}
 	for _, m := range members {
-		if l.reader == nil || m.Owner == l.self.Owner {
+		if m.Owner == l.self.Owner {
 			continue
 		}
 		report := l.reports[m.Owner]
@@ -73,22 +71,12 @@ func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
 	return all
 }
 
-// state returns the relay's state on a route. r is nil if the relay has no report. A relay of an older
-// version reports no state. It counts as one that sends, unless it reports an error of the store or an unavailable
-// destination.
+// state returns the relay's state on a route. r is nil if the relay has no report.
 func (r *Report) state(route string) yield.State {
-	stops := func(t Trouble) bool {
-		return t.Route == route && (t.Class == ClassStore || t.Class == outbox.ClassUnavailable.String())
-	}
-	switch {
-	case r == nil:
-		return yield.Unknown
-	case r.Sending != nil:
-		return yield.State(r.Sending[route])
-	case slices.ContainsFunc(r.Troubles, stops):
+	if r == nil {
 		return yield.Unknown
 	}
-	return yield.Sends
+	return yield.State(r.Sending[route])
 }
 
 // chooseRoutes decides which routes this relay offers to serve at its next heartbeat.

@@ -34,7 +34,7 @@ func (n *neighbourhood) actOn(action admin.Action, filter admin.Filter) {
 
 // crashAfter runs a relay until it dies, and waits for its leases to end.
 func (n *neighbourhood) crashAfter(life time.Duration) {
-	store := &faultyStore{Store: n.store, recalls: true}
+	store := &faultyStore{Store: n.store}
 	n.config.Store, n.config.Lease = store, time.Second
 	n.start()
 	time.Sleep(life)

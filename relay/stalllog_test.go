@@ -46,7 +46,7 @@ func TestAStoreThatIsAwayMakesOneLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, log := &faultyStore{Store: memstore.New(memstore.Options{Shards: 3})}, &lines{}
 		_, stop := start(t, relay.Config{Store: store, Routes: threeRoutes(), Logger: slog.New(slog.NewTextHandler(log, nil))})
-		time.Sleep(62 * time.Second) // between two renewals
+		time.Sleep(64900 * time.Millisecond) // just before a renewal, because a lease in memory does not poll
 		store.set(errAway)
 		time.Sleep(90 * time.Second)
 		store.set(nil)
@@ -79,7 +79,7 @@ func TestADatabaseThatCannotBeReached(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			away, log := &faultyStore{Store: memstore.New(memstore.Options{Shards: 3})}, &lines{}
 			_, stop := start(t, relay.Config{Store: unconnected{away}, Routes: threeRoutes(), Logger: slog.New(slog.NewTextHandler(log, nil))})
-			time.Sleep(62 * time.Second) // between two renewals
+			time.Sleep(64900 * time.Millisecond) // just before a renewal, because a lease in memory does not poll
 			var want [][]string
 			if before {
 				away.set(errTest)
@@ -125,8 +125,6 @@ func TestTheLeasesOfADeadRelayMakeOneLine(t *testing.T) {
 // countless is a store that does not say how many shards it has.
 type countless struct{ relay.Store }
 
-func (s countless) Unwrap() relay.Store { return s.Store }
-
 func (countless) Shards(context.Context) (int, error) { return 0, errAway }
 
 func TestAStoreWithoutAnAnswerMakesOneLineAMinute(t *testing.T) {
@@ -156,7 +154,7 @@ func TestASecondTroubleIsToldAtOnce(t *testing.T) {
 			t.Error(err)
 		}
 		log.want(t, []string{"cannot get the lease", "shard=2"}, []string{"cannot get the lease", "shard=2", "down=1m"},
-			[]string{"lease lost", "shards=4", "away, says the test"})
+			[]string{"lease lost", "shards=4", "away, says the test"}, []string{"could not deregister"})
 	})
 }
 

@@ -24,8 +24,8 @@ type subscribingStore struct {
 	before func(context.Context) error
 }
 
-func (s subscribingStore) Coverage() any {
-	return subscribingTables{s.Store.Coverage().(coverage.Tables), s.before}
+func (s subscribingStore) Coverage() coverage.Tables {
+	return subscribingTables{s.Store.Coverage(), s.before}
 }
 
 type subscribingTables struct {
@@ -74,7 +74,7 @@ func TestNewTopicIsNotSkippedOnceTheRouteHasBegun(t *testing.T) {
 			return ctx.Err()
 		}}
 		awaitBegun(t, startOnTopics(t, slow, broker, "orders", "refunds"))
-		cursors, err := coverage.ReadCursors(t.Context(), store.Coverage().(coverage.Tables), coverage.AllShards, nil)
+		cursors, err := coverage.ReadCursors(t.Context(), store.Coverage(), coverage.AllShards, nil)
 		if err != nil || len(cursors) != shards {
 			t.Fatalf("%d cursors: %v", len(cursors), err)
 		}
@@ -126,13 +126,12 @@ func TestRelayThatCannotSubscribeSendsAndSaysWhyItIsNotReady(t *testing.T) {
 	})
 }
 
-// Only a change of topics needs a write, and a store without subscriptions needs nothing.
+// Only a change of topics needs a write.
 func TestRouteBeginsIfThereIsNothingToSubscribe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, broker := memstore.New(memstore.Options{}), membroker.New()
 		awaitBegun(t, startOnTopics(t, store, broker, "orders"))
 		awaitBegun(t, startOnTopics(t, subscribingStore{store, func(context.Context) error { return errAway }}, broker, "orders"))
-		awaitBegun(t, startOnTopics(t, struct{ relay.Store }{store}, broker, "orders", "refunds"))
 	})
 }
 
@@ -160,7 +159,7 @@ func TestSpareKeepsItsTopicsAfterAFailedRequest(t *testing.T) {
 		}
 		awaitBegun(t, spare)
 		time.Sleep(2 * coverage.GraceLeases * relay.DefaultLease)
-		cursors, err := coverage.ReadCursors(t.Context(), store.Coverage().(coverage.Tables), coverage.AllShards, nil)
+		cursors, err := coverage.ReadCursors(t.Context(), store.Coverage(), coverage.AllShards, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -133,7 +133,7 @@ func TestPoisonBehindADeferredBacklogIsFound(t *testing.T) {
 		n.burst(3000, ofTenant("big"))
 		n.burst(1, ofKey("poison"))
 		for range 6 {
-			store, died := &faultyStore{Store: n.store, recalls: true}, make(chan struct{}, 10)
+			store, died := &faultyStore{Store: n.store}, make(chan struct{}, 10)
 			n.config.Store, n.noisy = store, func(_ context.Context, m outbox.Message) error {
 				if m.Key == "poison" {
 					store.die()

@@ -41,7 +41,7 @@ func withTimers(t *testing.T, test func(*testing.T, *timerFixture)) {
 	})
 }
 
-func (f *timerFixture) Timers() any { return f }
+func (f *timerFixture) Timers() timers.Firer { return f }
 
 func (f *timerFixture) Fire(ctx context.Context) (timers.Pass, error) {
 	f.passes.Add(1)
@@ -52,7 +52,7 @@ func (f *timerFixture) Fire(ctx context.Context) (timers.Pass, error) {
 }
 
 func (f *timerFixture) fire(ctx context.Context) (timers.Pass, error) {
-	return f.Store.Timers().(timers.Firer).Fire(ctx)
+	return f.Store.Timers().Fire(ctx)
 }
 
 func (f *timerFixture) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {

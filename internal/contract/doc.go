@@ -10,7 +10,7 @@
 // An implementation asserts them at compile time. Otherwise a changed signature would silently turn
 // the feature off.
 //
-// The relay finds those of a relay.Store, relay.Lease or outbox.Publisher through Unwrap, with wrap.As. For
+// The relay finds those of an outbox.Publisher through Unwrap, with wrap.As. For
 // the others only the outermost value counts. One more, overview.Fleet, is declared beside the types
 // of the dashboard that it returns.
 //

@@ -12,14 +12,6 @@ const SingleRunTimeout = 50 * time.Second
 // PanicMessage is the message that a relay logs if a publisher panics. postrider prove looks for it.
 const PanicMessage = "publisher panicked"
 
-// Finisher is an optional interface of a relay.Lease. RunOnce requires it. Its Receive heeds
-// WithSingleRun.
-type Finisher interface {
-	// Finish does what a long lease would do over time, and finds the next parked message. The caller
-	// calls it after the last Receive, and then settles once more.
-	Finish(ctx context.Context) (NextDue, error)
-}
-
 // NextDue says when the first parked message is due.
 type NextDue struct {
 	Any bool          // false: no message waits for a time

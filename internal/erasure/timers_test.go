@@ -100,7 +100,7 @@ func (f *fixture) enqueue(key, payload string) {
 }
 
 func (f *fixture) fire() {
-	_, err := f.memory.Timers().(timers.Firer).Fire(f.t.Context())
+	_, err := f.memory.Timers().Fire(f.t.Context())
 	f.check(err)
 }
 

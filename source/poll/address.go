@@ -21,14 +21,14 @@ const checkAddressEvery = 20 * time.Second
 const primaryStartSQL = `SELECT pg_postmaster_start_time() WHERE NOT pg_is_in_recovery()`
 
 // SetupWarning returns a warning if the pool lacks the methods that are needed to follow a
-// failover, and otherwise "". The relay logs it at startup. Applications do not need it.
-func (s *Store) SetupWarning() string {
+// failover. It implements relay.Store.
+func (s *Store) SetupWarning() (problem, fix string) {
 	_, configured := s.cfg.Pool.(contract.ConfiguredPool[*pgxpool.Config])
 	if _, resettable := s.cfg.Pool.(contract.ResettablePool); configured && resettable {
-		return ""
+		return "", ""
 	}
-	return contract.FormatSetupWarning("after a failover the relay may stay connected to the former primary",
-		fmt.Sprintf("give its pool (%T) the methods Config and Reset of *pgxpool.Pool", s.cfg.Pool))
+	return "after a failover the relay may stay connected to the former primary",
+		fmt.Sprintf("give its pool (%T) the methods Config and Reset of *pgxpool.Pool", s.cfg.Pool)
 }
 
 // followAddress makes the pool follow an address that has moved. A proxy or DNS may lead new

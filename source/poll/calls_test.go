@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -25,15 +24,14 @@ func TestALeftCallMarksItsFailureInAnAdoptedTable(t *testing.T) {
 	got, err := lease.Receive(t.Context(), 1)
 	must(t, err)
 	marker := stored.CallMarker("old", "1", 0)
-	keeper := lease.(contract.CallKeeper[relay.Outcome])
-	must(t, keeper.HandBack(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}}))
+	must(t, lease.HandBack(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}}))
 	must(t, lease.Close(t.Context()))
 
 	failure := []relay.Outcome{{Delivery: got[0], State: outbox.StateFailed, Attempts: 1, Error: "rejected"}}
-	must(t, keeper.EndCalls(t.Context(), marker, failure))
+	must(t, lease.EndCalls(t.Context(), marker, failure))
 	f.old.waitFor(`SELECT ARRAY(SELECT sent FROM marks) = '{false}'`)
 
 	f.mislead("adopted_jobs_mark")
-	must(t, keeper.EndCalls(t.Context(), marker, failure))
+	must(t, lease.EndCalls(t.Context(), marker, failure))
 	f.next.waitFor(`SELECT NOT EXISTS (SELECT FROM marks)`)
 }

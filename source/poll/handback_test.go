@@ -54,7 +54,7 @@ func TestHandBackEndsAStalledSettle(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 	defer cancel()
 	success := []relay.Outcome{{Delivery: delivery, State: outbox.StateSent}}
-	for lease.(contract.CallKeeper[relay.Outcome]).HandBack(ctx, success) != nil { // a relay repeats it, too
+	for lease.HandBack(ctx, success) != nil { // a relay repeats it, too
 		must(t, ctx.Err())
 	}
 	must(t, lease.Close(t.Context()))
@@ -69,7 +69,7 @@ func TestHandBackNamesALockWait(t *testing.T) {
 	must(t, err)
 
 	failure := []relay.Outcome{{Delivery: delivery, State: outbox.StateFailed, Attempts: 1}}
-	if err := lease.(contract.CallKeeper[relay.Outcome]).HandBack(t.Context(), failure); !errors.Is(err, contract.ErrLocked) {
+	if err := lease.HandBack(t.Context(), failure); !errors.Is(err, contract.ErrLocked) {
 		t.Errorf("the error is %v", err)
 	}
 	must(t, indexing.Rollback(t.Context()))

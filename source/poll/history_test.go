@@ -152,14 +152,7 @@ func TestALeaseWritesNothingIntoAnotherHistory(t *testing.T) {
 		for name, write := range map[string]func() error{
 			"a renewal":           func() error { return lease.Settle(ctx, nil) },
 			"a settle that parks": func() error { return lease.Settle(ctx, []relay.Outcome{{Delivery: got[0], State: outbox.StateFailed}}) },
-			"a recall":            func() error { return lease.(relay.Recaller).Recall(ctx, []int64{parked.Seq}) },
-			"a receipt": func() error {
-				keeper, ok := lease.(relay.ReceiptKeeper)
-				if !ok {
-					return nil
-				}
-				return keeper.KeepReceipts(ctx, "route", 0, []relay.Receipt{{Seq: got[0].Seq, ID: got[0].Message.ID}})
-			},
+			"a recall":            func() error { return lease.Recall(ctx, []int64{parked.Seq}) },
 		} {
 			if err := write(); err == nil || !strings.Contains(err.Error(), "failed over") || f.next.state() != before {
 				t.Errorf("%s returned %v, and left\n%s\nof\n%s", name, err, f.next.state(), before)

@@ -39,7 +39,7 @@ const (
 	maxNumber = math.MaxInt64 - 1
 )
 
-// lease reads one shard of one route. relay.Source says which calls may run at the same time.
+// lease reads one shard of one route. relay.Lease says which calls may run at the same time.
 type lease struct {
 	store    *Store
 	watch    *watch
@@ -138,15 +138,15 @@ func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c 
 // number of these messages. It implements relay.Lease.
 func (l *lease) ClosedKeys() map[string]int { return l.cursor.Closed }
 
-// Deaths returns how many leases in a row ended in a crash. It implements relay.DeathCounter.
+// Deaths returns how many leases in a row ended in a crash. It implements relay.Lease.
 func (l *lease) Deaths() int { return l.cursor.Deaths() }
 
 // Survived makes the next settle reset the count of crashes. It implements
-// relay.DeathCounter.
+// relay.Lease.
 func (l *lease) Survived() { l.cursor.Survived() }
 
 // Passed returns what the route had passed before its topics were changed. It implements
-// relay.PassedCounter.
+// relay.Lease.
 func (l *lease) Passed(ctx context.Context) (relay.Passed, error) { return l.cursor.Passed(ctx) }
 
 // Deadline returns when the lease ends unless it is renewed, by this process's clock. It

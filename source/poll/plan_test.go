@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -56,7 +55,7 @@ func TestPlansOnLargeTables(t *testing.T) {
 	)
 	parked := w.receiveUntil(lease, func(d relay.Delivery) bool { return d.Parked })
 	settle(relay.Outcome{Delivery: parked, State: outbox.StateRetrying, Attempts: 2, RetryAfter: time.Hour})
-	if err := lease.(relay.Recaller).Recall(t.Context(), []int64{5, 6, 7}); err != nil {
+	if err := lease.Recall(t.Context(), []int64{5, 6, 7}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := lease.(interface {
@@ -64,7 +63,7 @@ func TestPlansOnLargeTables(t *testing.T) {
 	}).Discarded(t.Context(), []int64{5, 6, 7}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := lease.(contract.ParkedLister).ListParked(t.Context(), "blocked", 5, 1000); err != nil {
+	if _, err := lease.ListParked(t.Context(), "blocked", 5, 1000); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := pgstore.DueSoon(t.Context(), rewriting{w.pool, w.rewrite}, "", []pgstore.RouteShard{{Route: "route"}}, time.Second); err != nil {

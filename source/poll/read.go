@@ -254,7 +254,7 @@ func (r *reader) whyUnproven(ctx context.Context, db pgstore.Querier) error {
 	return errReplaced
 }
 
-// Reload implements contract.Reloader. It has its own reader, because Receive runs at the same time.
+// Reload implements relay.Lease. It has its own reader, because Receive runs at the same time.
 func (l *lease) Reload(ctx context.Context, seqs []int64) ([]relay.Delivery, error) {
 	if l.reloader == nil {
 		r := l.reader

@@ -70,7 +70,7 @@ func TestShortLeasesBesideOpenTransactionsSendEachMessageOnce(t *testing.T) {
 
 				single := w.acquire()
 				w.drain(single, nil)
-				if _, err := single.(contract.Finisher).Finish(t.Context()); err != nil {
+				if _, err := single.Finish(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 				w.release(single)

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -18,7 +17,7 @@ func TestFiredTimerEndsTheIdleTime(t *testing.T) {
 	}
 	fire := func() {
 		t.Helper()
-		if _, err := store.Timers().(timers.Firer).Fire(t.Context()); err != nil {
+		if _, err := store.Timers().Fire(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -20,7 +20,7 @@ func (s *Store) begun(route string) bool {
 
 // Before returns the other routes that have already read messages with these topics, which the new
 // route would read again. It returns nothing if route has already started reading. It implements
-// relay.Continuer.
+// relay.Store.
 func (s *Store) Before(_ context.Context, route string, topics []string) (all []relay.Predecessor, err error) {
 	match, err := relay.Matcher(topics)
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *Store) Before(_ context.Context, route string, topics []string) (all []
 
 // Continue moves all stored state of the old route, from, to the new one, route. moved is false if
 // the new route has already started reading, or if the old one does not exist. The error wraps
-// relay.ErrHeld while the old route is paused or a relay serves it. It implements relay.Continuer.
+// relay.ErrHeld while the old route is paused or a relay serves it. It implements relay.Store.
 func (s *Store) Continue(_ context.Context, route, from string) (moved bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 
 // Coverage gives the relay access to the record of which topics each route has read. The result has
 // an internal type. Applications do not need it.
-func (s *Store) Coverage() any { return coverageTables{s, false} }
+func (s *Store) Coverage() coverage.Tables { return coverageTables{s, false} }
 
 // coverageTables implements coverage.Tables, and coverage.Writer while the Store is locked.
 type coverageTables struct {

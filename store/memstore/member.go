@@ -23,7 +23,7 @@ type member struct {
 }
 
 // Look registers the relay or renews its registration, and returns the roster: the running relays
-// and the paused routes. It implements relay.Sharer.
+// and the paused routes. It implements relay.Store.
 func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
 	if err := ctx.Err(); err != nil {
 		return relay.Roster{}, err
@@ -50,7 +50,7 @@ func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) 
 }
 
 // Report stores the relay's report of its current problems and traffic. It implements
-// relay.Reporter.
+// relay.Store.
 func (s *Store) Report(_ context.Context, owner string, r relay.Report) error {
 	text, err := json.Marshal(r)
 	if err != nil {
@@ -79,7 +79,7 @@ func (s *Store) Reports(context.Context) (map[string][]byte, error) {
 	return all, nil
 }
 
-// Leave removes the relay's registration. It implements relay.Sharer.
+// Leave removes the relay's registration. It implements relay.Store.
 func (s *Store) Leave(_ context.Context, owner string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

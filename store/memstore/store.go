@@ -4,7 +4,7 @@
 // survives the process, and no message is ever deleted.
 //
 // Applications need it only in tests. Start with [New], [Store.Begin] and [Store.Messages], and use
-// [Inbox] for a consumer. Authors of stores can read it as a reference implementation.
+// [Inbox] for a consumer.
 //
 //	store := memstore.New(memstore.Options{})
 //	tx := store.Begin()
@@ -26,9 +26,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
 )
 
 // DefaultShards is the number of shards if Options.Shards is not set.
@@ -47,6 +49,8 @@ type Options struct {
 // Store keeps the messages. It implements outbox.Inserter[*Tx], outbox.KeyLocker[*Tx],
 // outbox.Scheduler[*Tx] and relay.Store. It is safe for concurrent use. Use New to create one.
 type Store struct {
+	contract.PlainStore
+
 	mu            sync.Mutex
 	shards        [][]row // a row's number is its index plus one
 	cursors       map[cursorKey]*cursor
@@ -272,3 +276,11 @@ type inboxKey struct {
 	consumer string
 	id       uuid.UUID
 }
+
+// Clean implements relay.Store. It deletes nothing, so that tests can inspect all messages.
+func (*Store) Clean(context.Context, relay.Retention) (relay.Cleaned, error) {
+	return relay.Cleaned{}, nil
+}
+
+// KeepReceipts implements relay.Store. The store keeps no history.
+func (*Store) KeepReceipts(context.Context, string, int, []relay.Receipt) error { return nil }

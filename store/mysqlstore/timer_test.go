@@ -39,7 +39,7 @@ func TestTimers(t *testing.T) {
 }
 
 // firer returns that of a store which numbers no messages, so they stay in postrider_outbox.
-func (s *shop) firer() timers.Firer { return openStore(s, s.config).Timers().(timers.Firer) }
+func (s *shop) firer() timers.Firer { return openStore(s, s.config).Timers() }
 
 func (s *shop) timerTable() timers.Table[admin.Entry] {
 	return openStore(s, s.config).Admin().(contract.TimerKeeper).Timers().(timers.Table[admin.Entry])
@@ -258,7 +258,7 @@ func TestPassReadsOnlyItsOwnTimers(t *testing.T) {
 		s.fillTimers("waiting", 5000, farAhead)
 		var requests atomic.Int64
 		store := openStore(s, s.watched(func(string) error { requests.Add(1); return nil }).config)
-		f := store.Timers().(timers.Firer)
+		f := store.Timers()
 		// The pool has one connection, so the counters of its session are the firer's.
 		reads := func(during func()) (sum int) {
 			for _, sign := range []int{-1, 1} {

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/batching"
-	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/prove/planted"
@@ -59,11 +58,10 @@ const sharedLockWait = 100 * time.Millisecond
 
 // request is one call of Acquire.
 type request struct {
-	claim      relay.Claim
-	earlier    *Stood
-	exists     bool              // the cursor's row
-	unserved   bool              // see coverage.Cursor
-	subscriber *coverage.Request // may be nil
+	claim    relay.Claim
+	earlier  *Stood
+	exists   bool // the cursor's row
+	unserved bool // see coverage.Cursor
 }
 
 // answer is the result of a request.
@@ -92,7 +90,7 @@ type taker struct {
 // Applications do not need it.
 func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earlier *Stood) (*Cursor, error) {
 	t := taker{schema: schema, shard: claim.Shard, owner: claim.Owner, ttl: claim.TTL, start: claim.Start}
-	r := request{claim: claim, earlier: earlier, subscriber: coverage.RequestOf(ctx)}
+	r := request{claim: claim, earlier: earlier}
 	a, err := batching.Do(ctx, queueOf(db), t, r,
 		func(ctx context.Context, all []request) map[int]answer { return t.together(ctx, db, all) },
 		func() (answer, error) { return t.alone(ctx, db, r) })
@@ -102,7 +100,7 @@ func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earli
 	case a.err == nil && a.cursor.repaired != nil: // an error is the way to the relay's log, and to status
 		return nil, errors.Join(&relay.ShardError{Err: a.cursor.repaired}, a.cursor.Close(ctx))
 	case a.err == nil:
-		coverage.Grant(ctx, a.cursor.claim.Topics)
+		claim.Request.Grant(a.cursor.claim.Topics)
 	}
 	return a.cursor, a.err
 }

@@ -43,7 +43,7 @@ var moveRouteSQL = []string{
 
 // Before returns the other routes that have already read messages with these topics, which the new
 // route would read again. It returns nothing if route has already started reading. See
-// relay.Continuer. Applications do not need it.
+// relay.Store. Applications do not need it.
 func Before(ctx context.Context, db DB, schema Schema, shards int, route string, topics []string) (all []relay.Predecessor, err error) {
 	var nothing bool
 	if err := db.QueryRow(ctx, schema.sql(nothingToCountSQL), route).Scan(&nothing); err != nil || nothing {
@@ -64,7 +64,7 @@ func Before(ctx context.Context, db DB, schema Schema, shards int, route string,
 
 // Continue moves all stored state of the old route, from, to the new one, route. moved is false if
 // the new route has already started reading, or if the old one does not exist. The error wraps
-// relay.ErrHeld while the old route is paused or a relay serves it. See relay.Continuer.
+// relay.ErrHeld while the old route is paused or a relay serves it. See relay.Store.
 // Applications do not need it.
 func Continue(ctx context.Context, db DB, schema Schema, route, from string) (moved bool, err error) {
 	err = schema.takeOver(ctx, db, RouteShard{Route: from, Shard: allShards}, pgtx.Patience, func(tx pgx.Tx) error {

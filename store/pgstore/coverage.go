@@ -56,7 +56,9 @@ const (
 
 // Coverage gives the relay access to the record of which topics each route has read. The result has
 // an internal type. Applications do not need it.
-func Coverage(db DB, schema Schema) any { return coverageTables{coverageReader{db, schema}, db} }
+func Coverage(db DB, schema Schema) coverage.Tables {
+	return coverageTables{coverageReader{db, schema}, db}
+}
 
 // coverageTables implements coverage.Tables.
 type coverageTables struct {

@@ -52,7 +52,7 @@ const (
 
 // Look registers the relay or renews its registration, and returns the roster: the running relays
 // and the paused routes. It writes only if the relay's row is missing or out of date, or if a third
-// of ttl has passed since the last write, so most calls use no transaction id. See relay.Sharer.
+// of ttl has passed since the last write, so most calls use no transaction id. See relay.Store.
 //
 // The error wraps ErrNewerSchema if a later version has migrated the tables and this version cannot
 // use them. Such a relay must not be on the roster, because it cannot acquire a shard.
@@ -124,7 +124,7 @@ func checkShards(served int, stored []string) error {
 	return outdated.Resharded{From: served, To: shards}
 }
 
-// Leave removes the relay's registration. See relay.Sharer. Applications do not need it.
+// Leave removes the relay's registration. See relay.Store. Applications do not need it.
 func Leave(ctx context.Context, db DB, schema Schema, owner string) error {
 	if _, err := db.Exec(ctx, schema.sql(leaveSQL), owner); err != nil {
 		return fmt.Errorf("deregister this relay: %w", err)
@@ -151,7 +151,7 @@ const (
 		WHERE expires > clock_timestamp() AND report IS NOT NULL AND reported_at IS NOT NULL ORDER BY owner COLLATE "C"`
 )
 
-// Report stores a relay's report of its current problems and traffic. See relay.Reporter.
+// Report stores a relay's report of its current problems and traffic. See relay.Store.
 // Applications do not need it.
 func Report(ctx context.Context, db DB, schema Schema, owner string, r relay.Report) error {
 	text, err := json.Marshal(r)

@@ -139,7 +139,7 @@ func NewCleaner(db DB, schema Schema, shards int) *Cleaner {
 }
 
 // Clean deletes messages that are older than the retention: from one page of each shard's message table,
-// and from one page of parked messages. See relay.Cleaner. Applications do not need it.
+// and from one page of parked messages. See relay.Store. Applications do not need it.
 func (c *Cleaner) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {
 	return sweep.Clean(ctx, sweep.Tables{Shards: len(c.shards), CleanLog: c.cleanLog, CleanParked: c.cleanParked}, keep)
 }

@@ -39,7 +39,7 @@ func scheduleAll(t testing.TB, db *sql.DB, list ...outbox.Timer) error {
 
 func firePass(t testing.TB, s *sqlitestore.Store) timers.Pass {
 	t.Helper()
-	pass, err := s.Timers().(timers.Firer).Fire(t.Context())
+	pass, err := s.Timers().Fire(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

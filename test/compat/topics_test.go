@@ -114,7 +114,7 @@ func catchUp(t *testing.T, db string, status admin.RouteStatus) {
 // cleanAtOnce deletes all that retention may delete, however young it is.
 func cleanAtOnce(t *testing.T, db string) {
 	t.Helper()
-	cleaner := openStore(t, db).(relay.Cleaner)
+	cleaner := openStore(t, db)
 	for more := true; more; {
 		cleaned, err := cleaner.Clean(t.Context(), relay.Retention{Sent: time.Nanosecond, Failed: time.Nanosecond})
 		if err != nil {

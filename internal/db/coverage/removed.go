@@ -10,9 +10,6 @@ import (
 // A topic is removed when the latest subscription lacks it, and no live relay has it. Until its grace
 // period ends, its messages are parked with WaitsError when their turn comes, and their keys go on. Such a
 // message is overtaken: it is pending, and does not close its key.
-//
-// Relays up to v0.4.0 read these rows as messages without a place in their key. They send them in the
-// order of their arrival.
 
 // Live has the owners on the roster, and says whether each serves the route. Nil means that the roster
 // is not known.

@@ -1,12 +1,10 @@
 package coverage
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
@@ -21,7 +19,7 @@ import (
 //  5. A starting relay moves its subscription to the end of the list. A topic that this subscription lacks, and
 //     that no relay in member has, is removed; see removed.go. If a relay takes the topic again, its lease
 //     turns the topic's parked messages into blocked ones before it reads anything.
-//  6. A relay that does not know this package overwrites the columns topics and topics_from. Their copies in
+//  6. A release up to v0.3.0 may have overwritten the columns topics and topics_from. Their copies in
 //     the record reveal that, and the record is then trusted only up to covered_to.
 
 // GraceLeases is the grace period, in leases: how long a subscription outlives its last relay, at least.
@@ -63,7 +61,7 @@ type Subscriber struct {
 func (c *Cursor) Subscribe(s Subscriber, tail int64) {
 	r, lease := &c.record, s.Lease.Microseconds()
 	if len(c.Topics) > 0 && (len(r.Subscriptions) == 0 || c.overridden) {
-		c.subscription(c.Topics, c.open, lease) // for older relays
+		c.subscription(c.Topics, c.open, lease) // the relays that have stored these topics had no subscription
 	}
 	own := c.subscription(s.Topics, Between(tail, End), lease)
 	if len(r.Subscriptions) == 1 {
@@ -140,7 +138,7 @@ func (c *Cursor) Wanted() (patterns []string) {
 // Outdated reports whether the last lease has other topics than the next one.
 func (c *Cursor) Outdated() bool { return !topics.Same(c.Topics, c.Wanted()) }
 
-// Request goes with a relay.Claim, from a relay that can handle topics that it lacks.
+// Request goes with a relay.Claim.
 type Request struct {
 	Subscriber
 	Live      Live
@@ -151,9 +149,6 @@ type Request struct {
 
 	Discarded Inherited // set by the store: the messages that the lease parks as discarded
 }
-
-// RequestOf returns the value of contract.WithSubscription, or nil.
-func RequestOf(ctx context.Context) *Request { return contract.SubscriptionOf[Request](ctx) }
 
 // Acquire decodes the cursor and sets the topics of a new lease. Without a request they are the claimed
 // ones. If changed is true, the store saves Stored, Topics and TopicsFrom with the lease.
@@ -176,9 +171,9 @@ func (c *Cursor) Acquire(r *Request, claimed []string) (changed bool, err error)
 	return c.Encode(), nil
 }
 
-// Grant tells the caller of relay.Store.Acquire the topics of its lease.
-func Grant(ctx context.Context, patterns []string) {
-	if r := RequestOf(ctx); r != nil {
+// Grant tells the caller of relay.Store.Acquire the topics of its lease. r may be nil.
+func (r *Request) Grant(patterns []string) {
+	if r != nil {
 		r.Reads = patterns
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/numset"
 )
 
@@ -270,9 +269,9 @@ func TestALeaseStoresTheSettingsOfItsRelayOnlyIfTheyAreNew(t *testing.T) {
 }
 
 func TestGrantTellsARequestItsTopics(t *testing.T) {
-	Grant(t.Context(), []string{"orders"}) // there is no request
+	(*Request)(nil).Grant([]string{"orders"})
 	var r Request
-	Grant(contract.WithSubscription(t.Context(), &r), []string{"orders"})
+	r.Grant([]string{"orders"})
 	if !slices.Equal(r.Reads, []string{"orders"}) {
 		t.Errorf("the lease reads %q", r.Reads)
 	}

@@ -1,4 +1,4 @@
-// Package handback decides which outcomes contract.CallKeeper's HandBack records, for all stores.
+// Package handback decides which outcomes relay.Lease's HandBack records, for all stores.
 package handback
 
 import (

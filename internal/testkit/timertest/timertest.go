@@ -87,7 +87,7 @@ type fixture[Tx any] struct {
 func newFixture[Tx any](t *testing.T, s Store[Tx]) *fixture[Tx] {
 	return &fixture[Tx]{
 		T: t, store: s, writer: outbox.NewWriter(s.Inserter), began: time.Now().Truncate(time.Millisecond),
-		firer: s.Relay.(contract.TimerKeeper).Timers().(timers.Firer),
+		firer: s.Relay.Timers(),
 		table: s.Admin.(contract.TimerKeeper).Timers().(timers.Table[admin.Entry]),
 	}
 }
@@ -225,13 +225,20 @@ func (c *collector) Publish(_ context.Context, msgs []outbox.Message) []outbox.R
 	return make([]outbox.Result, len(msgs))
 }
 
+// withoutFiring is a store whose relay finds no timers.
+type withoutFiring struct{ relay.Store }
+
+func (s withoutFiring) Timers() timers.Firer { return s }
+
+func (withoutFiring) Fire(context.Context) (timers.Pass, error) { return timers.Pass{}, nil }
+
 // send returns the messages that were enqueued since its last call, sorted by key, and then as they were
 // sent. Its relay fires no timers.
 func (f *fixture[Tx]) send() []outbox.Message {
 	f.Helper()
 	to := &collector{}
 	r, err := relay.New(relay.Config{
-		Store:  struct{ relay.Store }{f.store.Relay},
+		Store:  withoutFiring{f.store.Relay},
 		Routes: []relay.Route{{Name: "all", Topics: []string{"**"}, Publisher: to}},
 	})
 	f.must(err)

@@ -15,11 +15,8 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -77,8 +74,7 @@ func (o idleOutbox) fire() {
 	defer db.Close()
 	store, err := db.Store(ctx, slog.New(slog.DiscardHandler))
 	o.check(err)
-	keeper, _ := wrap.As[contract.TimerKeeper](store)
-	if pass, err := keeper.Timers().(timers.Firer).Fire(ctx); err != nil || pass.Fired != 1 {
+	if pass, err := store.Timers().Fire(ctx); err != nil || pass.Fired != 1 {
 		o.Fatalf("the pass is %+v, %v", pass, err)
 	}
 }

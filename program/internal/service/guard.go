@@ -101,8 +101,6 @@ type printingStore struct {
 	doubt   error // why the last look has shown nothing, if another look may
 }
 
-func (s *printingStore) Unwrap() relay.Store { return s.Store }
-
 // Acquire takes no shard that another relay has sent to a broker, and none while that is in doubt.
 func (s *printingStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	if s.diverts(ctx) {

@@ -10,8 +10,7 @@ import (
 // The rest of their messages is evicted, and reading continues. A route's only flow is left alone, unless one
 // key has a sixteenth of the memory or calls are idle.
 //
-// A message is parked instead of deferred if it cannot be reloaded: if it came from the parked messages, or if
-// its lease is a custom relay.Lease.
+// A message is parked instead of deferred if it came from the parked messages, and so cannot be reloaded.
 
 const (
 	// slowAfter is how long a message may wait in the default memory before its key or flow counts as slow.
@@ -85,7 +84,7 @@ func (l Limits) MaxLines() int { return l.Shared() / MinEvicted }
 func (l Limits) MaxLists() int { return min(max(l.Slots, fewestLists), mostLists) }
 
 // ReturnedRoom returns how many parked messages the slow flows of a shard may have in memory. It stays well below
-// what a lease hands out of each kind; see contract.ParkedLimiter.
+// what a lease hands out of each kind; see relay.Lease.
 func (l Limits) ReturnedRoom() int { return max(l.Page/returnedPart, l.Calls/2, minQuota) }
 
 // returnedQuota returns each group's part of ReturnedRoom.

@@ -21,7 +21,7 @@ const (
 )
 
 // Before returns the routes that have read messages with these topics. A new route would read those
-// messages again. It returns nothing if the route has begun. It implements relay.Continuer.
+// messages again. It returns nothing if the route has begun. It implements relay.Store.
 func (s *Store) Before(ctx context.Context, route string, topics []string) (all []relay.Predecessor, err error) {
 	match, err := relay.Matcher(topics)
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Store) Before(ctx context.Context, route string, topics []string) (all 
 // Continue gives route everything that the store has about an older route, named from. moved is
 // false if the new route has begun already, or if the older one does not exist. The error wraps
 // relay.ErrHeld while a relay serves the older one, or while that is paused. It implements
-// relay.Continuer.
+// relay.Store.
 func (s *Store) Continue(ctx context.Context, route, from string) (moved bool, err error) {
 	err = s.writes.inTx(ctx, func(tx *transaction) error {
 		if err := tx.lock(ctx, lockRouteSQL, from); err != nil {

@@ -39,7 +39,7 @@ const (
 )
 
 // Coverage is for this module's relay. Other programs cannot use its result.
-func (s *Store) Coverage() any { return coverageTables{coverageReader{s.reads}, s.writes} }
+func (s *Store) Coverage() coverage.Tables { return coverageTables{coverageReader{s.reads}, s.writes} }
 
 // coverageTables implements coverage.Tables.
 type coverageTables struct {

@@ -29,7 +29,7 @@ const (
 	handBackSQL = `UPDATE postrider_cursor SET pos = ?3, unsettled = ?4, covered_to = ?5, expires = {now} + ?6 WHERE route = ?1 AND shard = ?2`
 )
 
-// HandBack implements contract.CallKeeper. Any origin will do, because it compares the messages' ids.
+// HandBack implements relay.Lease. Any origin will do, because it compares the messages' ids.
 func (l *lease) HandBack(ctx context.Context, outcomes []relay.Outcome) error {
 	err := l.store.write(ctx, AnyOrigin, false, func(ctx context.Context, tx *transaction) error {
 		saved, err := l.lockProgress(ctx, tx)

@@ -32,7 +32,7 @@ const (
 // Look puts the relay on the roster, or keeps it there, and returns the roster. It writes only if
 // the relay's row is gone or wrong, or if a third of ttl has passed since the last write. The error
 // wraps ErrNewer if a later version has migrated the tables and this version cannot use them. Such
-// a relay must not count, because it cannot take a shard. Look implements relay.Sharer.
+// a relay must not count, because it cannot take a shard. Look implements relay.Store.
 func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
 	routes, err := json.Marshal(self.Routes)
 	if err != nil {
@@ -102,7 +102,7 @@ func (s *Store) roster(ctx context.Context, self relay.Member, routes string, tt
 	return roster, known, fresh, rows.Err()
 }
 
-// Leave takes the relay off the roster. It implements relay.Sharer.
+// Leave takes the relay off the roster. It implements relay.Store.
 func (s *Store) Leave(ctx context.Context, owner string) error {
 	if _, err := s.writes.exec(ctx, leaveSQL, owner); err != nil {
 		return s.dialect.errorf("deregister this relay: %w", err)
@@ -149,7 +149,7 @@ const (
 	reportsSQL = `SELECT owner, reported, report FROM postrider_member WHERE expires > {now} AND report IS NOT NULL AND reported IS NOT NULL ORDER BY owner`
 )
 
-// Report stores what troubles a relay. It implements relay.Reporter.
+// Report stores what troubles a relay. It implements relay.Store.
 func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error {
 	err := s.writes.inTx(ctx, func(tx *transaction) error {
 		if err := hideErased(ctx, tx, owner, &r); err != nil {

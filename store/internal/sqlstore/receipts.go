@@ -8,7 +8,7 @@ import (
 
 const keepReceiptSQL = `REPLACE INTO postrider_receipt (shard, slot, route, seq, id, sent_at, destination, broker_id) VALUES (?, ?, ?, ?, ?, {now}, ?, ?)`
 
-// KeepReceipts stores where sent messages are at the broker. It implements relay.ReceiptKeeper.
+// KeepReceipts stores where sent messages are at the broker. It implements relay.Store.
 func (s *Store) KeepReceipts(ctx context.Context, route string, shard int, receipts []relay.Receipt) error {
 	// A receipt has the id of its message, so it is true on every origin.
 	err := s.write(ctx, AnyOrigin, false, func(ctx context.Context, tx *transaction) error {

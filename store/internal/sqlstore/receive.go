@@ -259,7 +259,7 @@ func (l *lease) readMessages(ctx context.Context, all []row, query string, args 
 
 const reloadSQL = `SELECT ` + messageColumns + ` FROM {log} {index PRIMARY} WHERE seq {in ?1} ORDER BY seq`
 
-// Reload implements contract.Reloader.
+// Reload implements relay.Lease.
 func (l *lease) Reload(ctx context.Context, seqs []int64) ([]relay.Delivery, error) {
 	rows, err := l.reads.QueryContext(ctx, logSQL(reloadSQL, l.claim.Shard), numbers(seqs))
 	if err != nil {
@@ -286,7 +286,7 @@ func (l *lease) scanReloaded(rows *sql.Rows) (all []row, err error) {
 	return all, rows.Err()
 }
 
-// Finish implements contract.Finisher.
+// Finish implements relay.Lease.
 func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
 	var due sql.NullInt64
 	var now int64

@@ -47,7 +47,7 @@ type cleanedShard struct {
 }
 
 // Clean deletes messages that are older than the retention: one page of each shard's message table,
-// and one page of parked messages. It implements relay.Cleaner.
+// and one page of parked messages. It implements relay.Store.
 func (s *Store) Clean(ctx context.Context, keep relay.Retention) (total relay.Cleaned, err error) {
 	s.cleaning.Lock()
 	defer s.cleaning.Unlock()

@@ -25,7 +25,7 @@ type ordering struct {
 	endNumber int64
 }
 
-// StoreTime implements contract.Clock.
+// StoreTime implements relay.Lease.
 func (l *lease) StoreTime() time.Time { return l.clock.Now() }
 
 func (l *lease) newQueue() *dueorder.Queue {

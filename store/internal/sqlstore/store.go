@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // Database is what an Admin needs from its kind of database.
@@ -70,6 +71,8 @@ type LogVersion struct {
 // Store implements relay.Store and its optional interfaces. It is safe for concurrent use. Public
 // types embed it, so each exported method is public.
 type Store struct {
+	contract.PlainStore
+
 	engine        Engine
 	dialect       *Dialect
 	shards        int

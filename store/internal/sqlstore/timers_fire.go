@@ -50,7 +50,7 @@ const (
 )
 
 // Timers lets a relay fire the timers. It is not for applications.
-func (s *Store) Timers() any { return &s.firer }
+func (s *Store) Timers() timers.Firer { return &s.firer }
 
 // firer implements timers.Firer.
 type firer struct {

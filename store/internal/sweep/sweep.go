@@ -25,7 +25,7 @@ type Tables struct {
 const mostParkedPages = 100
 
 // Clean deletes from one page of each shard's message table, and from one page of parked messages. It stops at
-// the first error, and returns what was deleted until then. See relay.Cleaner.
+// the first error, and returns what was deleted until then. See relay.Store.
 func Clean(ctx context.Context, t Tables, keep relay.Retention) (relay.Cleaned, error) {
 	var total relay.Cleaned
 	if keep.Sent >= 0 {

@@ -43,7 +43,7 @@ func (c *checker) shares() {
 		for _, s := range c.statsOf(name) {
 			least, most, all = min(least, s.ShardsHeld), max(most, s.ShardsHeld), all+s.ShardsHeld
 		}
-		if all != c.plan.Shards || most-least > 1 && !c.plan.Minimal {
+		if all != c.plan.Shards || most-least > 1 {
 			c.report(violation{rule: ruleShares, route: route}, "the relays hold %d of %d shards, between %d and %d each", all, c.plan.Shards, least, most)
 		}
 	}

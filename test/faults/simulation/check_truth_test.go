@@ -107,7 +107,6 @@ func (c *checker) absent(route int, m *message) {
 	case !c.owed(route, m):
 	case !m.on[route].got(accepted, c.seen.to) && (!c.mayBeGivenUp(route, m) || c.seen.listed[listing{"", m.id}].State == admin.NoRoute):
 		c.passedOver(route, m)
-	case c.topicChanged(route, m.topic) && c.plan.Minimal: // such a store lists only the present topics
 	case keep < 0 || m.tx.from+keep > c.seen.to+clockGrain:
 		c.report(violation{rule: ruleRetention, route: route, message: m}, "is gone at %v", c.seen.to)
 	case c.timed && keep >= time.Second && first != nil && first.answer == accepted && len(first.by.faults) == 0 && first.from+keep-max(keep/10, time.Second) > c.seen.to+c.slack():

@@ -31,7 +31,7 @@ func (t *timeline) turns(w wait, parts []span) {
 		}
 	}
 	window := t.plan.window()
-	if part.length() <= longestIdle || window < keySlots || t.plan.Minimal {
+	if part.length() <= longestIdle || window < keySlots {
 		return
 	}
 	check := func(s span) (string, int) { return t.mostServed(w, s) }

@@ -175,14 +175,7 @@ func (t *timeline) atLimit(during span) bool {
 		return true
 	}
 	limit := t.plan.Limits.ParkedPending
-	if limit == 0 && !t.plan.Minimal {
-		return false
-	}
-	backlog := len(t.backlogAt(during.from + longestIdle/2))
-	if limit > 0 && backlog >= limit/len(t.plan.Routes) {
-		return true
-	}
-	return t.plan.Minimal && backlog > t.plan.window()
+	return limit > 0 && len(t.backlogAt(during.from+longestIdle/2)) >= limit/len(t.plan.Routes)
 }
 
 // mayBeCrowdedOut reports whether a tiny memory may be full of messages that wait for probes, or a shard's part

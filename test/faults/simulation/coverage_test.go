@@ -12,7 +12,7 @@ type tables struct {
 	inner coverage.Tables
 }
 
-func (s *store) Coverage() any { return tables{s.p, s.inner.Coverage().(coverage.Tables)} }
+func (s *store) Coverage() coverage.Tables { return tables{s.p, s.inner.Coverage()} }
 
 func (t tables) Cursors(ctx context.Context, shard int, routes []string) ([]*coverage.Cursor, error) {
 	return query(ctx, t.p, "Cursors", func() ([]*coverage.Cursor, error) { return t.inner.Cursors(ctx, shard, routes) })

@@ -66,11 +66,6 @@ func retriedTogether(settings relay.Route, giveUp ...step) plan {
 	}
 }
 
-func minimal(p plan) plan {
-	p.Minimal = true
-	return p
-}
-
 // fairnessPlans have healthy messages beside others that are refused, parked or many.
 var fairnessPlans = []directed{
 	{name: "refused-messages-after-an-outage", on: onMemory, plan: refusedAfter(unreachable)},
@@ -165,11 +160,8 @@ var fairnessPlans = []directed{
 			{50 * time.Second, act{Action: admin.Retry, Percent: 100}},
 		},
 	}},
-	{name: "retried-messages-on-a-minimal-store", on: onMemory, plan: minimal(retriedTogether(relay.Route{},
-		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
-	))},
-	{name: "retried-messages-in-an-outage-on-a-minimal-store", on: onMemory, plan: plan{
-		Minimal: true, Limits: relay.Limits{InFlightMessages: 40}, Routes: oneRoute(relay.Route{}, webhook, receiver{Placeholder: perTopic}),
+	{name: "retried-messages-in-an-outage-of-a-small-memory", on: onMemory, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 40}, Routes: oneRoute(relay.Route{}, webhook, receiver{Placeholder: perTopic}),
 		Steps: []step{
 			{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
 			{time.Second, burst("m", 60, 15)},

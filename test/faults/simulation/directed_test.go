@@ -160,9 +160,9 @@ var directedPlans = []directed{
 			{20 * time.Second, act{Action: admin.Retry, Percent: 100}},
 		},
 	}},
-	// Messages expire while a slow store hands them out, so a relay without the store's clock sets its estimate back.
+	// Messages expire while a slow store hands them out.
 	{name: "expiry-during-a-read", on: []string{inMemory.name}, plan: plan{
-		Minimal: true, Latency: 200 * time.Millisecond, Limits: relay.Limits{InFlightMessages: 16},
+		Latency: 200 * time.Millisecond, Limits: relay.Limits{InFlightMessages: 16},
 		Routes: oneRoute(relay.Route{Concurrency: 1}, webhook, receiver{Latency: time.Second}),
 		Steps: []step{
 			{Do: load{Name: "m", Topics: onlyA, Count: 400, Keys: 1, PerTransaction: 1, Over: 20 * time.Second, Expiring: 100, Lifetime: 5 * time.Second}},

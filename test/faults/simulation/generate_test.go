@@ -39,7 +39,7 @@ func upTo(r *rand.Rand, limit time.Duration) time.Duration {
 func generate(seed int64) plan {
 	r := testsize.Rand(seed, "plan")
 	p := plan{
-		Seed: seed, Shards: 1 + r.IntN(4), Relays: pick(r, 1, 2, 2, 3, 5), Minimal: rarely(r, 12, true),
+		Seed: seed, Shards: 1 + r.IntN(4), Relays: pick(r, 1, 2, 2, 3, 5),
 		Retention: relay.Retention{Sent: pick(r, 0, relay.Keep, time.Nanosecond, 20*time.Second), Failed: rarely(r, 5, 20*time.Second)},
 	}
 	for i := range pick(r, 1, 1, 2, 3) {
@@ -102,7 +102,7 @@ func generate(seed int64) plan {
 // generateHandover often returns slow calls, an event that moves their shards, and some that meet the calls then.
 func generateHandover(r *rand.Rand, p *plan) []step {
 	index := slices.IndexFunc(p.Routes, func(r route) bool { return r.Mode.perMessage() && !r.Off })
-	if index < 0 || p.Minimal || r.IntN(6) == 0 {
+	if index < 0 || r.IntN(6) == 0 {
 		return nil
 	}
 	slow := load{
@@ -278,9 +278,6 @@ func eventKinds(r *rand.Rand, p *plan) []eventKind {
 			return act{Route: anyRoute(), Action: pick(r, admin.Retry, admin.Release, admin.Discard, admin.Replay), Percent: pick(r, 10, 50)}
 		}},
 		{2, func() event { return erase{Key: pick(r, "k1", "k2")} }},
-	}
-	if p.Minimal {
-		return kinds
 	}
 	// No route of a random plan prints. Directed plans cover those that do.
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(changes)), func(name string) bool { return name == "DeletePrinted" })

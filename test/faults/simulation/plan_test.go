@@ -19,7 +19,6 @@ type plan struct {
 	Limits    relay.Limits
 	Retention relay.Retention
 	Drain     time.Duration
-	Minimal   bool // the store hides all its optional interfaces
 	Sizes     contract.Sizes
 	Page      int // the most messages that the store reads at once
 	Lease     time.Duration

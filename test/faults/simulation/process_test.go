@@ -123,9 +123,6 @@ func (p *process) noteReady() {
 
 func (p *process) config(s relay.Store) relay.Config {
 	w := p.w
-	if w.plan.Minimal {
-		s = struct{ relay.Store }{s}
-	}
 	c := relay.Config{
 		Store: s, Owner: p.name, Lease: w.scale(w.plan.lease()), Limits: w.plan.Limits, Logger: w.logger().With("relay", p.name),
 		Retention: relay.Retention{Sent: w.scale(w.plan.Retention.Sent), Failed: w.scale(w.plan.Retention.Failed)}, Drain: w.scale(w.plan.Drain),

@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/relay"
 )
@@ -19,10 +18,7 @@ const sleepingPause = 950 * time.Millisecond
 // AwaitChange is PostgreSQL's own. For some plans in fake time it imitates those polls, and is as late as they may be. So a relay
 // that relies on it breaks the rules for timers, pauses or joining if it waits when it should not.
 func (s *store) AwaitChange(ctx context.Context, since time.Time) {
-	if watcher, ok := s.inner.(contract.ChangeWatcher); ok {
-		watcher.AwaitChange(ctx, since)
-		return
-	}
+	s.inner.AwaitChange(ctx, since)
 	imitates := s.p.w.fakeTime && s.p.w.plan.Seed%8 == 0 // it nearly doubles the time of a plan
 	for imitates && s.p.connected() && s.isCalm() && backoff.Pause(ctx, sleepingPause) {
 		s.p.w.note("AwaitChange", true)

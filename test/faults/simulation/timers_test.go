@@ -201,7 +201,7 @@ type firer struct {
 	inner timers.Firer
 }
 
-func (s *store) Timers() any { return firer{s.p, s.inner.Timers().(timers.Firer)} }
+func (s *store) Timers() timers.Firer { return firer{s.p, s.inner.Timers()} }
 
 func (f firer) Fire(ctx context.Context) (timers.Pass, error) {
 	w := f.p.w
@@ -245,7 +245,7 @@ func (w *world) noteFired(by *process, began time.Duration) {
 
 // generateTimers sometimes returns a load of timers.
 func generateTimers(r *rand.Rand, p plan) []step {
-	if p.Minimal || r.IntN(2) > 0 {
+	if r.IntN(2) > 0 {
 		return nil
 	}
 	return []step{{Do: timerLoad{

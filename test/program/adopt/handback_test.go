@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/outbox"
@@ -104,10 +103,9 @@ func TestRejectedMarksRepeatNoCall(t *testing.T) {
 }
 
 // take returns a lease on the route outbox.
-func (r *rig) take() (relay.Lease, contract.CallKeeper[relay.Outcome]) {
+func (r *rig) take() relay.Lease {
 	store := must(poll.New(poll.Config{Pool: r.pool}))(r)
-	lease := must(store.Acquire(r.Context(), relay.Claim{Route: "outbox", Owner: "a", TTL: time.Hour, Topics: []string{"**"}}))(r)
-	return lease, lease.(contract.CallKeeper[relay.Outcome])
+	return must(store.Acquire(r.Context(), relay.Claim{Route: "outbox", Owner: "a", TTL: time.Hour, Topics: []string{"**"}}))(r)
 }
 
 func (r *rig) receive(lease relay.Lease, n int) (got []relay.Delivery) {
@@ -122,7 +120,7 @@ func TestHandBackMarksTheRows(t *testing.T) {
 	t.Parallel()
 	r := adoptedShard(t)
 	r.insert("sent.1", "failed.1", "retrying.1", "running.1", "lost.1", "other.1")
-	lease, keeper := r.take()
+	lease := r.take()
 	got := r.receive(lease, 6)
 	r.exec(`UPDATE postrider.cursor SET token = gen_random_uuid()`) // it revokes the lease like a discard, whose command would wait
 	got[4].Seq = got[5].Seq                                         // as after a failover, its number now belongs to another message
@@ -135,7 +133,7 @@ func TestHandBackMarksTheRows(t *testing.T) {
 	}
 
 	r.exec(rejectMarks)
-	err := keeper.HandBack(t.Context(), outcomes)
+	err := lease.HandBack(t.Context(), outcomes)
 	if _, ok := errors.AsType[*relay.ShardError](err); !ok || !strings.Contains(err.Error(), "change the rows or the constraint") {
 		t.Fatalf("a hand-back against a constraint: %v", err)
 	}
@@ -143,7 +141,7 @@ func TestHandBackMarksTheRows(t *testing.T) {
 
 	r.exec(`ALTER TABLE outbox DROP CONSTRAINT never`)
 	for range 2 { // as after a lost response
-		if err := keeper.HandBack(t.Context(), outcomes); err != nil {
+		if err := lease.HandBack(t.Context(), outcomes); err != nil {
 			t.Fatal(err)
 		}
 		r.expect(`SELECT status FROM outbox ORDER BY id`, "sent failed pending pending pending pending")
@@ -155,11 +153,11 @@ func TestHandBackMarksTheRows(t *testing.T) {
 func TestHandBackAfterAnUndoneAdoption(t *testing.T) {
 	t.Parallel()
 	r := adoptedShard(t)
-	lease, keeper := r.take()
+	lease := r.take()
 	r.adopt("--undo")
 	r.await(leftovers, "")
 	r.exec(`SELECT postrider.enqueue_text('t', 'own', 'k')`)
-	if err := keeper.HandBack(t.Context(), []relay.Outcome{{Delivery: r.receive(lease, 1)[0], State: outbox.StateSent}}); err != nil {
+	if err := lease.HandBack(t.Context(), []relay.Outcome{{Delivery: r.receive(lease, 1)[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	r.expect(`SELECT state FROM postrider.messages`, "sent")

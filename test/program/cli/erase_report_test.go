@@ -1,12 +1,10 @@
 package cli_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -17,18 +15,13 @@ func TestEraseHidesReportedErrors(t *testing.T) {
 		s := newShop(t, db)
 		s.put(outbox.Message{Topic: "t", Key: "k"})
 		store := s.store()
-		sharer, _ := wrap.As[relay.Sharer](store)
-		reporter, _ := wrap.As[interface {
-			relay.Reporter
-			Reports(context.Context) (map[string][]byte, error)
-		}](store)
 		then := time.Now().Add(-5 * time.Hour).In(time.FixedZone("", 3600))
 		report := func(age time.Duration) {
 			t.Helper()
 			for _, owner := range []string{"a", "b"} {
-				_, err := sharer.Look(t.Context(), relay.Member{Owner: owner, Routes: []string{"r"}}, time.Hour)
+				_, err := store.Look(t.Context(), relay.Member{Owner: owner, Routes: []string{"r"}}, time.Hour)
 				if err == nil {
-					err = reporter.Report(t.Context(), owner, relay.Report{At: then.Add(age), Troubles: []relay.Trouble{
+					err = store.Report(t.Context(), owner, relay.Report{At: then.Add(age), Troubles: []relay.Trouble{
 						{Route: "r", Error: marker, Last: then}, {Route: "r", Error: "later", Last: then.Add(age + time.Hour)},
 					}})
 				}
@@ -39,7 +32,7 @@ func TestEraseHidesReportedErrors(t *testing.T) {
 		}
 		check := func() {
 			t.Helper()
-			all, err := reporter.Reports(t.Context())
+			all, err := store.Reports(t.Context())
 			for _, owner := range []string{"a", "b"} {
 				if text := string(all[owner]); err != nil || strings.Contains(text, marker) || !strings.Contains(text, "hidden by an erasure") || !strings.Contains(text, "later") {
 					t.Errorf("the report of %s: %s, %v", owner, text, err)
