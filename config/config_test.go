@@ -325,17 +325,17 @@ func TestUnits(t *testing.T) {
 			t.Errorf("%s = %d, %v", s, got, err)
 		}
 	}
-	for _, s := range []string{"", "64", "MiB", "-1B", "+1B", "1.5MiB", "1 MiB", "1mib", "1MB1", "9223372036854775808B", "9223372036854775807KiB", "1_0B", "0x1B"} {
+	for _, s := range []string{"", "64", "MiB", "-1B", "+1B", "1.5MiB", "1,5MiB", "1Mb", "1M", "1 MiB", "1mib", "1MB1", "9223372036854775808B", "9223372036854775807KiB", "1_0B", "0x1B"} {
 		if got, err := ParseByteSize(s); err == nil {
 			t.Errorf("%q was taken for %d", s, got)
 		}
 	}
-	for s, want := range map[string]time.Duration{"15s": 15 * time.Second, "1h30m": 90 * time.Minute, "1.5s": 1500 * time.Millisecond, "0s": 0, "2ms": 2 * time.Millisecond} {
+	for s, want := range map[string]time.Duration{"15s": 15 * time.Second, "1h30m": 90 * time.Minute, "1.5s": 1500 * time.Millisecond, "0s": 0, "2ms": 2 * time.Millisecond, "1.5d1h": 37 * time.Hour} {
 		if got, err := ParseDuration(s); got != want || err != nil {
 			t.Errorf("%s = %s, %v", s, got, err)
 		}
 	}
-	for _, s := range []string{"", "15", "0", "-1s", "+1s", "s", "1 s", "1w", "15S", "1s 2s", "99999999999h", ".5s", "1.s"} {
+	for _, s := range []string{"", "15", "0", "-1s", "+1s", "s", "1 s", "1w", "15S", "1s 2s", "99999999999h", "106752d", "106751d24h", ".5s", "1.s"} {
 		if got, err := ParseDuration(s); err == nil {
 			t.Errorf("%q was taken for %s", s, got)
 		}

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/syntax"
@@ -233,48 +236,35 @@ func short(d time.Duration) string {
 // ByteSize is a number of bytes.
 type ByteSize int64
 
-var byteUnits = []struct {
-	name  string
-	bytes int64
-}{
-	{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10},
-	{"TB", 1e12}, {"GB", 1e9}, {"MB", 1e6}, {"kB", 1e3}, {"B", 1},
-}
-
 // String returns the size in the largest binary unit that gives a whole number.
 // ParseByteSize can read the result.
 func (b ByteSize) String() string {
-	for _, u := range byteUnits[:4] {
-		if b != 0 && int64(b)%u.bytes == 0 {
-			return fmt.Sprintf("%d%s", int64(b)/u.bytes, u.name)
+	unit := "B"
+	for _, larger := range []string{"KiB", "MiB", "GiB", "TiB"} {
+		if b != 0 && b%1024 == 0 {
+			b, unit = b/1024, larger
 		}
 	}
-	return fmt.Sprintf("%dB", int64(b))
+	return fmt.Sprintf("%d%s", int64(b), unit)
 }
+
+// sizeForm is stricter than humanize.ParseBytes, which reads 1,5MiB as 15MiB.
+var sizeForm = regexp.MustCompile(`^[0-9]+(B|[kMGT]B|[KMGT]iB)$`)
 
 // ParseByteSize reads a whole number with a unit. Units are B, kB, MB, GB, TB (powers of
 // 1000) and KiB, MiB, GiB, TiB (powers of 1024). The error says what is wrong and how to
 // write it.
 func ParseByteSize(s string) (ByteSize, error) {
-	digits := strings.TrimRight(s, "BTGMKki")
-	n, err := strconv.ParseUint(digits, 10, 63)
-	if err != nil || digits == "" || digits[0] == '+' {
-		return 0, &syntax.Error{What: "is not a size", Fix: "write a whole number and a unit, such as 64MiB"}
+	n, err := humanize.ParseBytes(s)
+	switch {
+	case s != "" && strings.Trim(s, "0123456789") == "":
+		return 0, &syntax.Error{What: "has no unit", Fix: "write " + s + "B, or a unit such as MiB"}
+	case !sizeForm.MatchString(s):
+		return 0, &syntax.Error{What: "is not a size", Fix: "write a whole number and B, kB, MB, GB, TB, KiB, MiB, GiB or TiB, such as 64MiB"}
+	case err != nil || n > math.MaxInt64:
+		return 0, &syntax.Error{What: "is too large", Fix: fmt.Sprintf("the largest size is %dB", int64(math.MaxInt64))}
 	}
-	unit := s[len(digits):]
-	if unit == "" {
-		return 0, &syntax.Error{What: "has no unit", Fix: "write " + digits + "B, or a unit such as MiB"}
-	}
-	for _, u := range byteUnits {
-		if u.name != unit {
-			continue
-		}
-		if n > math.MaxInt64/uint64(u.bytes) {
-			return 0, &syntax.Error{What: "is too large", Fix: fmt.Sprintf("the largest size is %dB", int64(math.MaxInt64))}
-		}
-		return ByteSize(int64(n) * u.bytes), nil
-	}
-	return 0, &syntax.Error{What: "has an unknown unit", Fix: "use B, kB, MB, GB, TB, KiB, MiB, GiB or TiB"}
+	return ByteSize(n), nil
 }
 
 // ParseDuration reads a duration such as 15s or 1h30m. It returns an error for a sign, and

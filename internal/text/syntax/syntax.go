@@ -8,11 +8,12 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/xhit/go-str2duration/v2"
 )
 
 var (
 	durationForm = regexp.MustCompile(`^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$`)
-	durationTerm = regexp.MustCompile(`[0-9.]+[^0-9.]+`)
 	bareNumber   = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?$`)
 )
 
@@ -30,19 +31,11 @@ func ParseDuration(s string) (time.Duration, error) {
 	case !durationForm.MatchString(s):
 		return 0, &Error{What: "is not a duration", Fix: "write numbers with the units d, h, m, s or ms, such as 15s or 1h30m"}
 	}
-	var sum time.Duration
-	for _, part := range durationTerm.FindAllString(s, -1) {
-		factor := time.Duration(1)
-		if days, ok := strings.CutSuffix(part, "d"); ok {
-			part, factor = days+"h", 24
-		}
-		d, err := time.ParseDuration(part)
-		if err != nil || d > (math.MaxInt64-sum)/factor {
-			return 0, &Error{What: "is too long", Fix: fmt.Sprintf("the longest duration is %s", time.Duration(math.MaxInt64))}
-		}
-		sum += d * factor
+	d, err := str2duration.ParseDuration(s)
+	if err != nil {
+		return 0, &Error{What: "is too long", Fix: fmt.Sprintf("the longest duration is %s", time.Duration(math.MaxInt64))}
 	}
-	return sum, nil
+	return d, nil
 }
 
 // ParseLenientDuration also accepts the other forms of time.ParseDuration, such as 0 and -1s.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+	"golang.org/x/term"
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/db/pgtx"
@@ -46,15 +47,15 @@ type process struct {
 	inFleet bool        // the command runs for each database of a fleet
 }
 
-// isTerminal reports whether f is a device other than the null device. It treats every such
-// device as a terminal.
-func isTerminal(f *os.File) bool {
-	info, err := f.Stat()
-	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return false
+func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+
+// columns returns the width of the terminal on standard output. It is 0 for a file or a pipe, where
+// whole lines are easier to search.
+func (p *process) columns() (width int) {
+	if f, ok := p.Stdout.(*os.File); ok {
+		width, _, _ = term.GetSize(int(f.Fd())) // 0 after an error
 	}
-	none, err := os.Stat(os.DevNull)
-	return err != nil || !os.SameFile(info, none)
+	return width
 }
 
 // run parses the arguments, runs the command, and returns the exit code.
