@@ -39,7 +39,7 @@ func (f *file) parse(data []byte) *yaml.Node {
 			file:   f.name,
 			line:   1 + bytes.Count(before, []byte("\n")),
 			column: at - bytes.LastIndexByte(before, '\n'),
-		}, "", "is not text", "save the file as UTF-8 without control characters")
+		}, "", "is not text", "save the file as UTF-8, not UTF-16, without control characters")
 		return nil
 	}
 	loader, err := yaml.NewLoader(bytes.NewReader(data))
@@ -92,17 +92,20 @@ func expanded(n *yaml.Node, known map[*yaml.Node]int) int {
 	return size
 }
 
-// invalid returns the index of the first byte that is not printable UTF-8, or -1.
+// invalid returns the index of the first byte that is not printable UTF-8, or -1. U+FFFD at the very
+// end is what remains of a UTF-16 character that was cut off.
 func invalid(data []byte) int {
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])
-		if r == utf8.RuneError && size <= 1 || r < ' ' && r != '\n' && r != '\r' && r != '\t' || r == 0x7f {
+		if r == utf8.RuneError && (size <= 1 || i+size == len(data)) || r < ' ' && r != '\n' && r != '\r' && r != '\t' || r == 0x7f {
 			return i
 		}
 		i += size
 	}
 	return -1
 }
+
+const syntaxAdvice = "indent with spaces, not tabs, and put a value in quotes if it starts with *, @, ` or %, or contains \": \""
 
 var quoted = regexp.MustCompile(`'[^']*'|"[^"]*"`)
 
@@ -133,14 +136,11 @@ func (f *file) syntax(err error, data []byte) {
 			}
 			return "…"
 		})
-		if strings.Contains(what, "unknown anchor") {
-			what = "a value that starts with * refers to an anchor, but no anchor has this name"
-		}
 		if bad.ContextMsg != "" && bad.ContextMark.Line > 0 && bad.ContextMark.Line < at.line {
 			what += " " + bad.ContextMsg + " that begins in line " + strconv.Itoa(bad.ContextMark.Line)
 		}
 	}
-	f.problems.add(at, "", "YAML syntax: "+what, hint(what))
+	f.problems.add(at, "", "YAML syntax: "+what, syntaxAdvice)
 }
 
 // falseBlank reports characters that look like a blank or are invisible, but that YAML does
@@ -154,20 +154,6 @@ func blankName(r rune) string {
 		return "there is a no-break space (U+00A0) instead of a normal space"
 	}
 	return fmt.Sprintf("there is an invisible character (%U)", r)
-}
-
-// hint gives advice for the most common mistakes.
-func hint(what string) string {
-	switch {
-	case strings.Contains(what, "cannot start any token"):
-		return "indent with spaces, not tabs, and put values that start with @, ` or % in quotes"
-	case strings.Contains(what, "mapping values are not allowed"):
-		return "put a value that contains \": \" in quotes, and check the indentation"
-	case strings.Contains(what, "starts with *"):
-		return "put it in quotes, as in topics: [\"*.created\"]"
-	default:
-		return "check the indentation and the quotes here and in the line above"
-	}
 }
 
 func (f *file) at(n *yaml.Node) origin {
@@ -261,6 +247,13 @@ func (f *file) scalar(n *yaml.Node, setting string) value {
 	v := value{at: f.at(n), setting: setting, tag: s.ShortTag()}
 	if s.Kind != yaml.ScalarNode {
 		return v
+	}
+	// After a false blank, YAML takes a comment or quotation marks for a part of the value.
+	if i := strings.IndexAny(s.Value, `#"'`); i > 0 && s.Style == 0 {
+		if r, _ := utf8.DecodeLastRuneInString(s.Value[:i]); falseBlank(r) {
+			f.problems.add(v.at, setting, blankName(r), "replace it with a normal space")
+			v.broken = true
+		}
 	}
 	text, used, problems := substitute(s.Value, func(name string) (string, bool) {
 		text, ok := f.lookup(name)

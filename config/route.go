@@ -295,7 +295,8 @@ func (l *loader) checkRoute(to value, rt *Route) {
 }
 
 func (l *loader) topic(v value) string {
-	v.literal = v.tag != "" // quotation marks may be part of a topic in the file, but not of one in a variable
+	// Straight quotation marks may be part of a topic in the file, but not of one in a variable.
+	v.literal = v.tag != "" && !strings.ContainsAny(v.text, "“‘")
 	t := l.str(v.needed(), "", `a topic such as orders, or a pattern such as "billing.*"`)
 	const patterns = "* matches any text within one part, ** matches the whole rest"
 	switch {
@@ -305,6 +306,9 @@ func (l *loader) topic(v value) string {
 		l.bad(v, fmt.Sprintf("has more than %d bytes: no topic is that long", outbox.MaxTopic), "write a shorter pattern")
 	case !utf8.ValidString(t) || strings.ContainsRune(t, 0):
 		l.bad(v, "is not valid text", "write a topic's name")
+	case strings.ContainsFunc(t, falseBlank):
+		r, _ := utf8.DecodeRuneInString(t[strings.IndexFunc(t, falseBlank):])
+		l.bad(v, blankName(r), "remove it or write a normal space; if the topic really has it, write * in its place")
 	case strings.Contains(t, "***"):
 		l.bad(v, quote(v.shown)+" has three stars in a row", patterns)
 	case strings.HasPrefix(t, "^"):

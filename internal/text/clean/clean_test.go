@@ -38,7 +38,7 @@ func TestLine(t *testing.T) {
 		}
 	}
 	for data, want := range map[string]string{
-		"": "is empty", "\n": "is empty", "\xff\xfe": "is empty", "a\nb": "more than one line", "p\x00w\x00": "UTF-16", "\xff\xfep": "cut off",
+		"": "is empty", "\n": "is empty", "\xff\xfe": "is empty", "a\nb": "more than one line", "p\x00w\x00": "UTF-16", "\xff\xfep": "UTF-16",
 	} {
 		if got, err := Line([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q became %q, %v; want %q", data, got, err, want)

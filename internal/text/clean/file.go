@@ -1,12 +1,13 @@
 package clean
 
 import (
-	"encoding/binary"
 	"errors"
 	"io"
 	"os"
 	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MaxFile is the largest size of a file with settings, secrets or certificates, in bytes.
@@ -30,32 +31,11 @@ func ReadFile(name string) ([]byte, error) {
 	return data, err
 }
 
-var errUTF16 = errors.New("is not text in UTF-8: it looks like UTF-16, so save it as UTF-8")
-
 // Text returns the text of a file without its byte order mark. It converts UTF-16 with a byte
-// order mark, as Windows PowerShell writes it, to UTF-8. It returns an error for text that
-// looks like UTF-16 without that mark. It does not change other bytes.
+// order mark, as Windows PowerShell writes it, to UTF-8. It does not change other bytes.
 func Text(data []byte) (string, error) {
-	text := string(data)
-	var order binary.ByteOrder
-	switch {
-	case strings.HasPrefix(text, "\xff\xfe"):
-		order = binary.LittleEndian
-	case strings.HasPrefix(text, "\xfe\xff"):
-		order = binary.BigEndian
-	case len(text) >= 2 && (text[0] == 0) != (text[1] == 0):
-		return "", errUTF16
-	default:
-		return strings.TrimPrefix(text, "\ufeff"), nil
-	}
-	if len(data)%2 != 0 {
-		return "", errors.New("is cut off: UTF-16 has two bytes for each character")
-	}
-	units := make([]uint16, 0, len(data)/2)
-	for i := 2; i < len(data); i += 2 {
-		units = append(units, order.Uint16(data[i:]))
-	}
-	return string(utf16.Decode(units)), nil
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	return string(text), err
 }
 
 // ReadText reads a file and converts its content with Text.
@@ -77,6 +57,8 @@ func Line(data []byte) (string, error) {
 	switch text = Trim(text); {
 	case text == "":
 		return "", errors.New("is empty")
+	case strings.Contains(text, "\x00"), strings.HasSuffix(text, "\ufffd"): // no parser would notice it in a password
+		return "", errors.New("is not text: save it as UTF-8, not as UTF-16")
 	case strings.ContainsAny(text, "\r\n"):
 		return "", errors.New("has more than one line")
 	}
