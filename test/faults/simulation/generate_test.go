@@ -38,10 +38,9 @@ func upTo(r *rand.Rand, limit time.Duration) time.Duration {
 // often excuses what another would reveal.
 func generate(seed int64) plan {
 	r := testsize.Rand(seed, "plan")
-	p := plan{
-		Seed: seed, Shards: 1 + r.IntN(4), Relays: pick(r, 1, 2, 2, 3, 5),
-		Retention: relay.Retention{Sent: pick(r, 0, relay.Keep, time.Nanosecond, 20*time.Second), Failed: rarely(r, 5, 20*time.Second)},
-	}
+	p := plan{Seed: seed, Shards: 1 + r.IntN(4), Relays: pick(r, 1, 2, 2, 3, 5)}
+	r.IntN(12) // without this draw, firstSeedInCI would have to be chosen again
+	p.Retention = relay.Retention{Sent: pick(r, 0, relay.Keep, time.Nanosecond, 20*time.Second), Failed: rarely(r, 5, 20*time.Second)}
 	for i := range pick(r, 1, 1, 2, 3) {
 		p.Routes = append(p.Routes, generateRoute(r, i))
 	}
