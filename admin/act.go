@@ -107,7 +107,7 @@ type Result struct {
 	// older than the consumers' inbox retention.
 	Forgotten int64 `json:"forgotten,omitempty"`
 	// Behind is the number of blocked messages that a release or a discard unblocks, or would on a dry
-	// run, without those that it discards. It is 0 if the store does not implement KeyReader.
+	// run, without those that it discards.
 	Behind int64 `json:"behind,omitempty"`
 	// CauseText is a human-readable form of the Filter's Cause. It is empty if no message has that
 	// cause.

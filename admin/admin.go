@@ -15,12 +15,8 @@
 // docs/reference/glossary.md is the glossary. A [Place] is what the manual calls a message
 // reference, and a field named Mend holds a suggested fix.
 //
-// # For authors of stores
-//
-// The methods of [Store] and its parts ([Reader], [Changer], [Router], [Auditor]), the types
-// [Operation], [Operate], [Scan] and [Window], and the optional interfaces ([ContentReader],
-// [Historian], [KeyReader], [TailReader], [UnroutedReader]) are the contract between Admin and
-// a store. Applications do not need them.
+// [Store], and the types [Operation], [Scan] and [Window] that it uses, are the contract between Admin
+// and the stores of this module. It changes with any release. Applications only pass a Store on.
 package admin
 
 import (
@@ -37,22 +33,11 @@ import (
 )
 
 // Admin works on the messages and routes of one store. It is safe for concurrent use.
-type Admin struct {
-	store Store
-	can   capabilities
-}
+type Admin struct{ store Store }
 
 // New returns an Admin for the store. Its methods wrap the store's errors, so errors.Is finds
 // them.
-func New(store Store) *Admin { return &Admin{store, resolve(store)} }
-
-// capabilities has the optional interfaces of a store.
-type capabilities = contract.AdminCapabilities[ContentReader, Historian, KeyReader, TailReader, UnroutedReader, timers.Table[Entry]]
-
-func resolve(store Reader) (can capabilities) {
-	can.Resolve(store)
-	return can
-}
+func New(store Store) *Admin { return &Admin{store} }
 
 var (
 	// ErrNoRoute means that the store does not know the route.
@@ -124,12 +109,29 @@ type Operation struct {
 // meantime.
 type Operate[Tx any] func(ctx context.Context, tx Tx, op Operation) (changed []int64, err error)
 
-// Store is what Admin needs from a store.
+// Store is what operators need from a store. Every method is required.
 type Store interface {
 	Reader
 	Changer
 	Router
 	Auditor
+	ContentReader
+	Historian
+	KeyReader
+	TailReader
+	UnroutedReader
+
+	// TimerTable returns the store's timers.
+	TimerTable() timers.Table[Entry]
+	// TopicHistory tells which messages a route has, or may have had. The dashboard needs it to keep
+	// payloads hidden after a route's topics change.
+	TopicHistory(ctx context.Context, route string) (contract.TopicHistory, error)
+	// RevokedUntil returns the end of the shard's lease if that may be revoked and has not expired, or else
+	// the zero time. A revoked lease cannot be renewed, so a changed result means that it was replaced.
+	RevokedUntil(ctx context.Context, route string, shard int) (time.Time, error)
+	// MayAct reports whether the database's role may perform an operator's actions. It is true for a
+	// store without roles.
+	MayAct(ctx context.Context) (bool, error)
 }
 
 // Changer changes messages.

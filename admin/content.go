@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,33 +13,13 @@ import (
 	"github.com/postrider/postrider/internal/db/stored"
 )
 
-// ContentReader is an optional interface of a Store. Without it, Admin reads one message at a time.
+// ContentReader reads the contents of many messages at once.
 type ContentReader interface {
 	// Contents calls each with the headers and the payload of the given messages, which belong to
 	// one shard. The payload may be truncated, but not to fewer bytes than the argument most.
 	// Messages that no longer exist are skipped. items is never empty. The items of one message on
 	// several routes are adjacent, and need only one call.
 	Contents(ctx context.Context, items []Item, most int, each func(seq int64, headers map[string]string, payload []byte)) error
-}
-
-// ReadContents calls store.Contents if the store implements [ContentReader], and otherwise
-// store.Message for each item. It is for wrappers of stores. Applications do not need it.
-func ReadContents(ctx context.Context, store Reader, items []Item, most int, each func(int64, map[string]string, []byte)) error {
-	if len(items) == 0 {
-		return nil
-	}
-	if reader := resolve(store).Contents; reader != nil {
-		return reader.Contents(ctx, items, most, each)
-	}
-	for i := range items {
-		m, _, err := store.Message(ctx, items[i].Place)
-		if err == nil {
-			each(items[i].Seq, m.Headers, m.Payload)
-		} else if !errors.Is(err, ErrNotFound) {
-			return err
-		}
-	}
-	return nil
 }
 
 // Work is counted in looks at a message. So DefaultLook pays for reading the contents of about
@@ -77,7 +56,7 @@ func (a *Admin) sift(ctx context.Context, f *Filter, items []Item, enough int) (
 			n++
 		}
 		fits, size := map[int64]bool{}, 0
-		err := ReadContents(ctx, a.store, s.unread[:n], most, func(seq int64, headers map[string]string, payload []byte) {
+		err := a.store.Contents(ctx, s.unread[:n], most, func(seq int64, headers map[string]string, payload []byte) {
 			size += len(payload)
 			for name, value := range headers {
 				size += len(name) + len(value)
@@ -217,7 +196,7 @@ func (a messageSource) preview(ctx context.Context, items []*Item, around string
 		for n < len(sorted) && sorted[n].Shard == shard && (n < previewBatch || sorted[n].Seq == sorted[n-1].Seq) {
 			n++
 		}
-		err := ReadContents(ctx, a.store, sorted[:n], most, func(seq int64, _ map[string]string, payload []byte) {
+		err := a.store.Contents(ctx, sorted[:n], most, func(seq int64, _ map[string]string, payload []byte) {
 			previews[Place{shard, seq}] = preview(payload, around)
 		})
 		if err != nil {

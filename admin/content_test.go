@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/outbox"
 )
 
 // heavy has 400 messages of 1 MiB on one route. Those with the numbers 3 and 398 have the header "needle".
@@ -35,11 +34,15 @@ func (*heavy) Scan(_ context.Context, s admin.Scan) (w admin.Window, err error) 
 	return w, nil
 }
 
-func (h *heavy) Message(_ context.Context, at admin.Place) (outbox.Message, bool, error) {
-	if h.read++; at.Seq == 3 || at.Seq == 398 {
-		return outbox.Message{Headers: map[string]string{"needle": ""}}, true, nil
+func (h *heavy) Contents(_ context.Context, items []admin.Item, _ int, each func(int64, map[string]string, []byte)) error {
+	for _, m := range items {
+		if h.read++; m.Seq == 3 || m.Seq == 398 {
+			each(m.Seq, map[string]string{"needle": ""}, nil)
+		} else {
+			each(m.Seq, map[string]string{"hay": h.large}, nil)
+		}
 	}
-	return outbox.Message{Headers: map[string]string{"hay": h.large}}, true, nil
+	return nil
 }
 
 func TestASearchByContentStopsAndGoesOn(t *testing.T) {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -55,8 +54,7 @@ func (a *Admin) Entry(ctx context.Context, id int64) (Entry, error) {
 	return entries[0], nil
 }
 
-// Historian is an optional interface of a Store that records what happens to individual
-// messages.
+// Historian reads what has happened to individual messages.
 type Historian interface {
 	// History returns what the store has recorded about the message with this reference and ID.
 	History(ctx context.Context, at Place, id uuid.UUID) (History, error)
@@ -107,28 +105,18 @@ type Change struct {
 	Now *Item `json:"now,omitempty"`
 }
 
-var errNoHistory = fmt.Errorf("this store keeps no history of messages: %w", errors.ErrUnsupported)
-
-// History returns what has happened to a message that Show or ShowPlace has returned. The error is
-// errors.ErrUnsupported if the store does not implement Historian.
+// History returns what has happened to a message that Show or ShowPlace has returned.
 func (a *Admin) History(ctx context.Context, d *Detail) (History, error) {
 	if d.Timer != nil { // it has none until it fires
 		return History{}, nil
 	}
-	if a.can.History == nil {
-		return History{}, errNoHistory
-	}
-	return a.can.History.History(ctx, d.Place, d.Message.ID)
+	return a.store.History(ctx, d.Place, d.Message.ID)
 }
 
 // Changed returns one page of the messages that an action has changed. entry is the ID of its audit
 // entry. after is the last message of the previous page, or the zero Ref. limit works as in Query.
-// The error is errors.ErrUnsupported if the store does not implement Historian.
 func (a *Admin) Changed(ctx context.Context, entry int64, after Ref, limit int) ([]Change, error) {
-	if a.can.History == nil {
-		return nil, errNoHistory
-	}
-	refs, err := a.can.History.Changed(ctx, entry, after, pageSize(limit))
+	refs, err := a.store.Changed(ctx, entry, after, pageSize(limit))
 	changes := make([]Change, len(refs))
 	for i := 0; i < len(refs) && err == nil; i++ {
 		changes[i].Ref = refs[i]

@@ -2,12 +2,10 @@ package admin
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 )
 
-// KeyReader is an optional interface of a Store.
+// KeyReader lists the blocked keys.
 type KeyReader interface {
 	// BlockedKeys returns the keys that have blocked messages. The key that was blocked first
 	// comes first. Of each Head, only the Ref is set.
@@ -42,12 +40,8 @@ type BlockedKey struct {
 }
 
 // BlockedKeys returns the keys whose messages wait for an earlier message. The error is ErrNoRoute
-// if the store does not know the route, and errors.ErrUnsupported if it does not implement
-// KeyReader.
+// if the store does not know the route.
 func (a *Admin) BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error) {
-	if a.can.Keys == nil {
-		return BlockedKeys{}, fmt.Errorf("this store cannot list blocked keys: %w", errors.ErrUnsupported)
-	}
 	if err := (&Filter{Route: q.Route, Key: &q.Key}).Validate(); err != nil {
 		return BlockedKeys{}, err
 	}
@@ -55,7 +49,7 @@ func (a *Admin) BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error
 		return BlockedKeys{}, err
 	}
 	q.Limit = pageSize(q.Limit)
-	all, err := a.can.Keys.BlockedKeys(ctx, q)
+	all, err := a.store.BlockedKeys(ctx, q)
 	for i := 0; i < len(all.Keys) && err == nil; i++ {
 		k := &all.Keys[i]
 		writable(&k.Since)

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
@@ -83,7 +81,7 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 		touched = append(touched, Touched{Item: items[i], Left: left})
 	}
 	result.Matched += int64(len(op.Seqs))
-	if err := c.freed.read(ctx, a.can.Keys, op, touched); err != nil {
+	if err := c.freed.read(ctx, a.store, op, touched); err != nil {
 		return err
 	}
 	var page []*Touched
@@ -151,7 +149,7 @@ func (c *messageChange) finish(ctx context.Context, err error) error {
 	if err != nil {
 		return err
 	}
-	return c.revoked.await(ctx, c.admin.can.Revocations)
+	return c.revoked.await(ctx, c.admin.store)
 }
 
 // cannotDiscardUnread reports whether a discard has pending messages on a shard that the route has never
@@ -226,11 +224,11 @@ func pendingUnparked(item Item) bool {
 type revocations map[foundIn]time.Time
 
 // await waits until each lease has expired or been replaced.
-func (all revocations) await(ctx context.Context, reader contract.RevocationReader) error {
-	for reader != nil && len(all) > 0 {
+func (all revocations) await(ctx context.Context, store Store) error {
+	for len(all) > 0 {
 		for at, known := range all {
-			end, err := reader.RevokedUntil(ctx, at.route, at.shard)
-			if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+			end, err := store.RevokedUntil(ctx, at.route, at.shard)
+			if err != nil {
 				return fmt.Errorf("wait until the relays have dropped the discarded messages: %w", err)
 			}
 			if all[at] = end; end.IsZero() || !known.IsZero() && !end.Equal(known) {
@@ -271,7 +269,7 @@ func newFreedKeys() freedKeys {
 // read looks up the keys of an operation's messages. It must precede the change, after which a relay
 // sends the blocked messages.
 func (f freedKeys) read(ctx context.Context, reader KeyReader, op Operation, touched []Touched) error {
-	if reader == nil || (op.Action != Release && op.Action != Discard) || op.Route == "" {
+	if (op.Action != Release && op.Action != Discard) || op.Route == "" {
 		return nil
 	}
 	for i := range touched {
@@ -286,7 +284,7 @@ func (f freedKeys) read(ctx context.Context, reader KeyReader, op Operation, tou
 		if err == nil && !f.complete[op.Route] {
 			_, err = f.load(ctx, reader, KeyQuery{Route: op.Route, Key: m.Key, Limit: 1})
 		}
-		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		if err != nil {
 			return err
 		}
 	}

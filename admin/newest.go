@@ -9,21 +9,11 @@ import (
 	"github.com/postrider/postrider/internal/db/stored"
 )
 
-// TailReader is an optional interface of a Store. With it, Newest works even if Status fails.
+// TailReader reads the ends of the shards, so that Newest works even if Status fails.
 type TailReader interface {
 	// Tails returns the highest sequence number in use in each shard. shards is the number of
 	// shards.
 	Tails(ctx context.Context, shards int) (map[int]int64, error)
-}
-
-// ReadTails calls store.Tails if the store implements [TailReader], and otherwise derives the
-// result from store.Status. It is for wrappers of stores. Applications do not need it.
-func ReadTails(ctx context.Context, store Reader, shards int) (map[int]int64, error) {
-	if reader := resolve(store).Tails; reader != nil {
-		return reader.Tails(ctx, shards)
-	}
-	status, err := store.Status(ctx, StatusOptions{CountUpTo: 1, LookBack: 1})
-	return status.Tails(), err
 }
 
 // NewestQuery asks for one page of a search that starts with the newest messages.
@@ -103,7 +93,7 @@ func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shard
 	if err != nil {
 		return nil, nil, err
 	}
-	tails, err := ReadTails(ctx, a.store, layout.Shards)
+	tails, err := a.store.Tails(ctx, layout.Shards)
 	if err != nil {
 		return nil, nil, err
 	}

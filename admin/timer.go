@@ -41,15 +41,6 @@ func (f *Filter) validateTimers() error {
 	return nil
 }
 
-// scanTimers reads from the store's timers. A store without them has none.
-func (a *Admin) scanTimers(ctx context.Context, q timers.Query) ([]timers.Timer, error) {
-	table := a.can.TimerTable()
-	if table == nil {
-		return nil, nil
-	}
-	return table.Scan(ctx, q)
-}
-
 // walk goes through the timers in the order of key, topic and type.
 func (a timerSource) walk(ctx context.Context, f Filter, after *Ref, limit func() int, each visit) ([]NotFound, error) {
 	fits, err := f.timerMatcher()
@@ -65,7 +56,7 @@ func (a timerSource) walk(ctx context.Context, f Filter, after *Ref, limit func(
 	}
 	seen := map[uuid.UUID]bool{}
 	for {
-		rows, err := a.scanTimers(ctx, q)
+		rows, err := a.store.TimerTable().Scan(ctx, q)
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +157,7 @@ func (a *Admin) noMessageHas(ctx context.Context, ids []uuid.UUID) (missing []No
 	if len(ids) == 0 {
 		return nil
 	}
-	rows, _ := a.scanTimers(ctx, timers.Query{IDs: ids, Limit: len(ids)}) // an error costs only the hint
+	rows, _ := a.store.TimerTable().Scan(ctx, timers.Query{IDs: ids, Limit: len(ids)}) // an error costs only the hint
 	for _, id := range ids {
 		why := "no stored message has this id"
 		if slices.ContainsFunc(rows, func(t timers.Timer) bool { return t.ID == id }) {
@@ -213,7 +204,7 @@ func parseTimerPosition(r *Ref) (*timers.Name, error) {
 func (a *Admin) readTimers(ctx context.Context, id uuid.UUID, key *string) (all []timers.Timer, err error) {
 	q := timers.Query{IDs: []uuid.UUID{id}, Key: key, Payloads: true, Limit: DefaultLimit}
 	for {
-		rows, err := a.scanTimers(ctx, q)
+		rows, err := a.store.TimerTable().Scan(ctx, q)
 		if err != nil || len(rows) == 0 {
 			return all, err
 		}

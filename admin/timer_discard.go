@@ -127,8 +127,7 @@ func (d *timerDiscard) finish(_ context.Context, err error) error {
 
 // delete returns the names of the timers that it has deleted.
 func (d *timerDiscard) delete(ctx context.Context, items []Item) (map[timers.Name]bool, error) {
-	table := d.admin.can.TimerTable()
-	if table == nil || d.request.DryRun || len(items) == 0 {
+	if d.request.DryRun || len(items) == 0 {
 		return nil, nil
 	}
 	d.recordKey(items)
@@ -136,7 +135,7 @@ func (d *timerDiscard) delete(ctx context.Context, items []Item) (map[timers.Nam
 	for i, m := range items {
 		list[i].ID, list[i].Key, list[i].Topic, list[i].Type = m.ID, m.Key, m.Topic, m.Type
 	}
-	names, err := table.Delete(ctx, list, d.entry)
+	names, err := d.admin.store.TimerTable().Delete(ctx, list, d.entry)
 	deleted := map[timers.Name]bool{}
 	for _, name := range names {
 		deleted[name] = true

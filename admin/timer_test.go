@@ -32,8 +32,8 @@ type watchedStore struct {
 	fixture *timerFixture
 }
 
-func (w watchedStore) Timers() any {
-	return watchedTable{w.Admin.Timers().(timers.Table[admin.Entry]), w.fixture}
+func (w watchedStore) TimerTable() timers.Table[admin.Entry] {
+	return watchedTable{w.Admin.TimerTable(), w.fixture}
 }
 
 // watchedTable records the scans, and gives the timers of type "broken" an error.

@@ -12,16 +12,19 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// AdminHistory tests a store that is an admin.KeyReader, an admin.Historian and a
-// relay.Store, and that stores the class of each error. It needs Harness.Admin.
+// AdminHistory tests the causes of failures, blocked keys and the history of messages. It needs Harness.Admin.
 func AdminHistory[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, []storeTest[Tx]{
 		{name: "failures by cause", run: testCauses[Tx]},
 		{name: "blocked keys", run: testBlockedKeys[Tx]},
 		{name: "attempts", run: testAttempts[Tx]},
 		{name: "the messages of an action that is stopped", run: testChanged[Tx]},
-		{name: "receipts", run: testReceipts[Tx]},
 	})
+}
+
+// Receipts tests a store that is a relay.ReceiptKeeper. It needs Harness.Admin.
+func Receipts[Tx any](t *testing.T, factory Factory[Tx]) {
+	runStoreTests(t, factory, []storeTest[Tx]{{name: "receipts", run: testReceipts[Tx]}})
 }
 
 func failedWith(d relay.Delivery, class, text string) relay.Outcome {

@@ -257,8 +257,6 @@ func (d *Dashboard) explain(err error) (code int, text string) {
 		return http.StatusBadRequest, err.Error()
 	case errors.Is(err, timers.ErrDenied):
 		return http.StatusForbidden, timers.ErrDenied.Error() + ": " + adminview.GrantTimers
-	case errors.Is(err, errors.ErrUnsupported):
-		return http.StatusNotImplemented, err.Error()
 	}
 	return http.StatusServiceUnavailable, d.config.Explain(err)
 }

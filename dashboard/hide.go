@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"sync"
@@ -61,20 +60,18 @@ func (s hidingStore) rule(ctx context.Context, readRoutes func() (admin.Status, 
 	}
 }
 
-// topicsOf matches the route's current topics, and its former ones if the store records them.
+// topicsOf matches the route's current and former topics.
 func (s hidingStore) topicsOf(ctx context.Context, route *admin.RouteStatus) (contract.TopicHistory, error) {
 	current, err := relay.Matcher(route.Topics)
 	if err != nil {
 		return nil, err
 	}
-	former, err := optional(ctx, s.limitedStore, s.can.Topics, func() (contract.TopicHistory, error) {
-		return s.can.Topics.TopicHistory(ctx, route.Name)
-	})
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	former, err := s.TopicHistory(ctx, route.Name)
+	if err != nil {
 		return nil, err
 	}
 	return func(shard int, seq int64, topic string) bool {
-		return current(topic) || former != nil && former(shard, seq, topic)
+		return current(topic) || former(shard, seq, topic)
 	}, nil
 }
 
@@ -142,7 +139,11 @@ func (s hidingStore) Contents(ctx context.Context, items []admin.Item, most int,
 			hidden[m.Seq] = true
 		}
 	}
-	return s.limitedStore.Contents(ctx, slices.DeleteFunc(slices.Clone(items), func(m admin.Item) bool { return hidden[m.Seq] }), most, each)
+	shown := slices.DeleteFunc(slices.Clone(items), func(m admin.Item) bool { return hidden[m.Seq] })
+	if len(shown) == 0 {
+		return nil
+	}
+	return s.limitedStore.Contents(ctx, shown, most, each)
 }
 
 // hidesAll reports whether all payloads of this kind are hidden on a route, or on all routes if route is empty.
@@ -158,12 +159,9 @@ func (s hidingStore) maySearch(f *admin.Filter) error {
 	return nil
 }
 
-// Timers returns the store's timers, with its limits and without hidden content. It is nil if there are none.
-func (s hidingStore) Timers() any {
-	if table := s.can.TimerTable(); table != nil {
-		return hidingTimers{s, table}
-	}
-	return nil
+// TimerTable returns the store's timers, with its limits and without hidden content.
+func (s hidingStore) TimerTable() timers.Table[admin.Entry] {
+	return hidingTimers{s, s.store.TimerTable()}
 }
 
 // hidingTimers implements timers.Table.

@@ -2,29 +2,26 @@ package dashboard
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract/full"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
 // limitedStore limits the calls that run at the same time. The dashboard may share its connections
 // with a relay or an application, and must leave them enough.
 //
-// It embeds nothing, so a capability of the store reaches the dashboard only through a method here.
+// It embeds nothing, so a method of the store reaches the dashboard only through a method here.
 type limitedStore struct {
 	store admin.Store
-	can   *full.AdminCapabilities
 	turns chan struct{}
 }
 
 func limit(store admin.Store, calls int) limitedStore {
-	return limitedStore{store, full.ResolveAdmin(store), make(chan struct{}, calls)}
+	return limitedStore{store, make(chan struct{}, calls)}
 }
 
 // inTurn makes a call as soon as one may begin.
@@ -36,14 +33,6 @@ func inTurn[T any](ctx context.Context, s limitedStore, call func() (T, error)) 
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
-}
-
-// optional makes a call that needs a capability, which may be nil.
-func optional[T any](ctx context.Context, s limitedStore, capability any, call func() (T, error)) (none T, err error) {
-	if capability == nil {
-		return none, fmt.Errorf("this store does not support this feature: %w", errors.ErrUnsupported)
-	}
-	return inTurn(ctx, s, call)
 }
 
 func (s limitedStore) Layout(ctx context.Context) (admin.Layout, error) {
@@ -87,30 +76,38 @@ func (s limitedStore) Audit(ctx context.Context, before int64, limit int) ([]adm
 }
 
 func (s limitedStore) BlockedKeys(ctx context.Context, q admin.KeyQuery) (admin.BlockedKeys, error) {
-	return optional(ctx, s, s.can.Keys, func() (admin.BlockedKeys, error) { return s.can.Keys.BlockedKeys(ctx, q) })
+	return inTurn(ctx, s, func() (admin.BlockedKeys, error) { return s.store.BlockedKeys(ctx, q) })
 }
 
 func (s limitedStore) History(ctx context.Context, at admin.Place, id uuid.UUID) (admin.History, error) {
-	return optional(ctx, s, s.can.History, func() (admin.History, error) { return s.can.History.History(ctx, at, id) })
+	return inTurn(ctx, s, func() (admin.History, error) { return s.store.History(ctx, at, id) })
 }
 
 func (s limitedStore) Changed(ctx context.Context, entry int64, after admin.Ref, limit int) ([]admin.Ref, error) {
-	return optional(ctx, s, s.can.History, func() ([]admin.Ref, error) { return s.can.History.Changed(ctx, entry, after, limit) })
+	return inTurn(ctx, s, func() ([]admin.Ref, error) { return s.store.Changed(ctx, entry, after, limit) })
 }
 
 func (s limitedStore) Tails(ctx context.Context, shards int) (map[int]int64, error) {
-	return inTurn(ctx, s, func() (map[int]int64, error) { return admin.ReadTails(ctx, s.store, shards) })
+	return inTurn(ctx, s, func() (map[int]int64, error) { return s.store.Tails(ctx, shards) })
 }
 
 func (s limitedStore) Contents(ctx context.Context, items []admin.Item, most int, each func(int64, map[string]string, []byte)) error {
-	_, err := inTurn(ctx, s, func() (any, error) { return nil, admin.ReadContents(ctx, s.store, items, most, each) })
+	_, err := inTurn(ctx, s, func() (any, error) { return nil, s.store.Contents(ctx, items, most, each) })
 	return err
 }
 
 func (s limitedStore) ScanUnrouted(ctx context.Context, scan admin.Scan) (admin.Window, error) {
-	return optional(ctx, s, s.can.Unrouted, func() (admin.Window, error) { return s.can.Unrouted.ScanUnrouted(ctx, scan) })
+	return inTurn(ctx, s, func() (admin.Window, error) { return s.store.ScanUnrouted(ctx, scan) })
 }
 
 func (s limitedStore) RevokedUntil(ctx context.Context, route string, shard int) (time.Time, error) {
-	return optional(ctx, s, s.can.Revocations, func() (time.Time, error) { return s.can.Revocations.RevokedUntil(ctx, route, shard) })
+	return inTurn(ctx, s, func() (time.Time, error) { return s.store.RevokedUntil(ctx, route, shard) })
+}
+
+func (s limitedStore) TopicHistory(ctx context.Context, route string) (contract.TopicHistory, error) {
+	return inTurn(ctx, s, func() (contract.TopicHistory, error) { return s.store.TopicHistory(ctx, route) })
+}
+
+func (s limitedStore) MayAct(ctx context.Context) (bool, error) {
+	return inTurn(ctx, s, func() (bool, error) { return s.store.MayAct(ctx) })
 }

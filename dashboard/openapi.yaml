@@ -212,7 +212,7 @@ components:
     Error:
       description: >-
         400 a wrong request, 401 no token, 403 not allowed, 404 not found, 409 not in this state,
-        429 too many actions, 501 the store lacks the feature, 503 an error of the database.
+        429 too many actions, 503 an error of the database.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   parameters:
     state: {name: state, in: query, description: "Any of these states", schema: {type: array, items: {$ref: "#/components/schemas/State"}}}

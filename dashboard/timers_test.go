@@ -149,7 +149,9 @@ func (b brokenTimers) Status(ctx context.Context, o admin.StatusOptions) (admin.
 	return s, err
 }
 
-func (b brokenTimers) Timers() any { return brokenTable{timers.TableOf[admin.Entry](b.Admin)} }
+func (b brokenTimers) TimerTable() timers.Table[admin.Entry] {
+	return brokenTable{b.Admin.TimerTable()}
+}
 
 type brokenTable struct{ timers.Table[admin.Entry] }
 

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
@@ -111,7 +110,7 @@ func (t mysqlTables) fire(ctx context.Context, timer timers.Timer) error {
 }
 
 func (m memory) timers(ctx context.Context) (all []timers.Timer, err error) {
-	table := timers.TableOf[admin.Entry](memstore.NewAdmin(m.store))
+	table := memstore.NewAdmin(m.store).TimerTable()
 	for query := (timers.Query{Payloads: true, Limit: 1000}); ; {
 		page, err := table.Scan(ctx, query)
 		if err != nil || len(page) == 0 {

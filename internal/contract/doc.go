@@ -1,6 +1,5 @@
 // Package contract names what our packages expect of each other beyond the public API: optional
-// interfaces, context values and error marks. It is outside the compatibility promise. Package full
-// combines its interfaces with the public ones.
+// interfaces, context values and error marks. It is outside the compatibility promise.
 //
 // It depends only on the standard library and package batching, so that relay, inbox and all adapters
 // can import it. A type parameter stands for a type that it cannot import.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 )
@@ -63,11 +62,10 @@ func (p *Plan) Narrow(ctx context.Context, store admin.Store, layout *admin.Layo
 // readStates sets State and NotBefore of items of one shard, and their positions by number.
 func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []string, items []admin.Item, positions map[int64]keyPosition) error {
 	filter := admin.Filter{Key: p.selection.Key, KeyPrefix: p.selection.KeyPrefix, Type: p.selection.Type}
-	unrouted := full.ResolveAdmin(store).Unrouted
 	for _, route := range append(slices.Clone(routes), "") {
 		scan := store.Scan
-		if route == "" && unrouted != nil {
-			scan = unrouted.ScanUnrouted
+		if route == "" {
+			scan = store.ScanUnrouted
 		}
 		for rest := items; len(rest) > 0; {
 			w, err := scan(ctx, admin.Scan{

@@ -11,7 +11,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
 )
@@ -92,7 +91,7 @@ func (t *Timers) checkDeletable(ctx context.Context, entry *admin.Entry) error {
 		return nil
 	}
 	absent := timers.Timer{Timer: outbox.Timer{Message: outbox.Message{ID: uuid.New()}}}
-	_, err := full.ResolveAdmin(t.store).TimerTable().Delete(ctx, []timers.Timer{absent}, entry)
+	_, err := t.store.TimerTable().Delete(ctx, []timers.Timer{absent}, entry)
 	return err
 }
 
@@ -118,7 +117,7 @@ func (p *Plan) eraseTimers(ctx context.Context, o *Options, entry *admin.Entry) 
 
 // delete deletes those of the timers that still have their ID, and returns the others.
 func (t *Timers) delete(ctx context.Context, all map[timers.Name]uuid.UUID, o *Options, entry *admin.Entry) (missed []timers.Timer, err error) {
-	table := full.ResolveAdmin(t.store).TimerTable()
+	table := t.store.TimerTable()
 	var page []timers.Timer
 	left := len(all)
 	for name, id := range all {

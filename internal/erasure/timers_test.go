@@ -62,7 +62,7 @@ func (f *fixture) EmptyEntries(_ context.Context, ids []int64, _ *admin.Entry) e
 
 func (f *fixture) Finish(context.Context, string, *admin.Entry) error { return nil }
 
-func (f *fixture) Timers() any { return hookedTable{f.Admin.Timers().(timers.Table[admin.Entry]), f} }
+func (f *fixture) TimerTable() timers.Table[admin.Entry] { return hookedTable{f.Admin.TimerTable(), f} }
 
 type hookedTable struct {
 	timers.Table[admin.Entry]
@@ -123,7 +123,7 @@ func (f *fixture) run(plan *Plan) (admin.Entry, error) {
 // expect checks the payloads of the erased messages, and of the remaining timers.
 func (f *fixture) expect(erased, waiting string) {
 	f.t.Helper()
-	rows, err := f.Timers().(hookedTable).Scan(f.t.Context(), timers.Query{Payloads: true, Limit: 10})
+	rows, err := f.TimerTable().Scan(f.t.Context(), timers.Query{Payloads: true, Limit: 10})
 	f.check(err)
 	var left []string
 	for _, row := range rows {

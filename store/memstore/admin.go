@@ -81,6 +81,19 @@ func (a *Admin) Message(_ context.Context, at admin.Place) (m outbox.Message, in
 	return m, true, nil
 }
 
+// Contents reads the headers and payloads of messages. It implements admin.ContentReader.
+func (a *Admin) Contents(ctx context.Context, items []admin.Item, _ int, each func(int64, map[string]string, []byte)) error {
+	for i := range items {
+		if m, inLog, _ := a.Message(ctx, items[i].Place); inLog { // the only error is ErrNotFound
+			each(items[i].Seq, m.Headers, m.Payload)
+		}
+	}
+	return nil
+}
+
+// MayAct returns true, because the store has no roles. It implements admin.Store.
+func (*Admin) MayAct(context.Context) (bool, error) { return true, nil }
+
 // Change applies an operator's action and writes its audit entry. It returns the sequence numbers
 // of the messages that it changed. It implements admin.Changer.
 func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Entry) (changed []int64, err error) {
@@ -93,6 +106,7 @@ func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Ent
 	if err == nil && len(changed) > 0 {
 		a.store.recordEntry(entry, int64(len(changed)))
 		a.store.recordRoute(entry.ID, op.Route, int64(len(changed)))
+		a.store.recordChanged(entry.ID, op, changed)
 	}
 	return changed, err
 }

@@ -16,9 +16,8 @@ import (
 // timerLockWait is how long Delete waits for the transactions that have locked its timers.
 const timerLockWait = 5 * time.Second
 
-// Timers lets Postrider's operator tools read and delete the timers. The result has an internal
-// type. Applications do not need it.
-func (a *Admin) Timers() any { return adminTimers{a.store} }
+// TimerTable lets operators read and delete timers. It implements admin.Store.
+func (a *Admin) TimerTable() timers.Table[admin.Entry] { return adminTimers{a.store} }
 
 // adminTimers implements timers.Table.
 type adminTimers struct{ store *Store }

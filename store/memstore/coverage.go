@@ -173,8 +173,6 @@ func (t coverageTables) SaveShard(_ context.Context, shard int, stored string) e
 	return nil
 }
 
-var _ contract.TopicHistoryReader = (*Admin)(nil)
-
 // TopicHistory lets package dashboard hide the payloads of a route's former topics.
 // Applications do not need it.
 func (a *Admin) TopicHistory(ctx context.Context, route string) (contract.TopicHistory, error) {

@@ -65,6 +65,8 @@ type Store struct {
 	joinCount int
 	paused    map[string]pause // the paused routes, by name
 	audit     []admin.Entry    // an entry's ID is its index plus one
+
+	actions map[admin.Ref][]int64 // the IDs of the audit entries that have changed a message
 }
 
 type row struct {
@@ -89,6 +91,7 @@ func New(options Options) *Store {
 
 		members: make(map[string]member),
 		paused:  make(map[string]pause),
+		actions: make(map[admin.Ref][]int64),
 	}
 }
 

@@ -17,8 +17,7 @@ import (
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
-// Admin returns the store's admin.Store, for operators. It implements all optional interfaces of
-// package admin, and works until Close.
+// Admin returns the store's admin.Store, for operators. It works until Close.
 //
 // A message is listed only once it has a sequence number. So the admin.Store first runs the
 // sequencer for up to two seconds, on new messages that no relay has numbered yet. That requires an

@@ -45,6 +45,7 @@ func (s *shop) as(role string) *shop {
 func TestRolesOfRelayAndOperatorSuffice(t *testing.T) {
 	suites := []func(*testing.T, conformance.Factory[*sql.Tx]){
 		conformance.AdminHistory[*sql.Tx], conformance.Admin[*sql.Tx], conformance.Retention[*sql.Tx], conformance.Sharing[*sql.Tx], conformance.Store[*sql.Tx],
+		conformance.Receipts[*sql.Tx],
 	}
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		for _, suite := range suites[:testsize.Pick(1, len(suites))] {

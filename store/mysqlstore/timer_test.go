@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/timertest"
@@ -42,7 +41,7 @@ func TestTimers(t *testing.T) {
 func (s *shop) firer() timers.Firer { return openStore(s, s.config).Timers() }
 
 func (s *shop) timerTable() timers.Table[admin.Entry] {
-	return openStore(s, s.config).Admin().(contract.TimerKeeper).Timers().(timers.Table[admin.Entry])
+	return openStore(s, s.config).Admin().TimerTable()
 }
 
 func (s *shop) pass(f timers.Firer) timers.Pass {

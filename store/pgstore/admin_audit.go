@@ -167,8 +167,6 @@ func (a *Admin) countRoutes(ctx context.Context, entries []admin.Entry) error {
 	})
 }
 
-var _ admin.Historian = (*Admin)(nil)
-
 const (
 	// committedSQL ignores a row that came with a dump or a rewrite. Its xmin is then that of
 	// the copy, which has committed at another time than its xid.

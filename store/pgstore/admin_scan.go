@@ -321,8 +321,6 @@ func (a *Admin) scanStates(ctx context.Context, tx pgx.Tx, s admin.Scan, from, t
 	return nil
 }
 
-var _ admin.KeyReader = (*Admin)(nil)
-
 // blockedKeyListSQL counts in the index parked_blocked. It reads rows only for the keys that it
 // returns. %s is the condition for the key $2.
 const blockedKeyListSQL = `SELECT k.total, k.route, k.shard, k.key, k.waiting,

@@ -2,15 +2,12 @@ package pgstore
 
 import (
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/internal/db/reshard"
 	"github.com/postrider/postrider/internal/erasure"
 )
 
 // Callers find optional interfaces at run time, so only these assertions catch a changed signature.
 var (
-	_ full.Admin                          = (*Admin)(nil)
 	_ contract.Erasable[erasure.Store]    = (*Admin)(nil)
 	_ contract.Reshardable[reshard.Store] = (*Admin)(nil)
-	_ contract.ActChecker                 = (*Admin)(nil)
 )

@@ -210,8 +210,6 @@ func (w coverageWriter) SaveShard(ctx context.Context, shard int, stored string)
 	return w.exec(ctx, saveShardSQL, shard, stored)
 }
 
-var _ contract.TopicHistoryReader = (*Admin)(nil)
-
 // TopicHistory lets package dashboard hide the payloads of a route's former topics.
 // Applications do not need it.
 func (a *Admin) TopicHistory(ctx context.Context, route string) (history contract.TopicHistory, err error) {

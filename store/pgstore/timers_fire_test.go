@@ -22,7 +22,7 @@ func newFirer(db pgstore.DB, schema pgstore.Schema) timers.Firer {
 }
 
 func timerTable(db pgstore.DB) timers.Table[admin.Entry] {
-	return pgstore.NewAdmin(db, "").Timers().(timers.Table[admin.Entry])
+	return pgstore.NewAdmin(db, "").TimerTable()
 }
 
 func wantFired(t *testing.T, f timers.Firer, want int) timers.Pass {

@@ -14,9 +14,8 @@ import (
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
-// Admin lets operators read and change the messages in a file. It implements admin.Store and its
-// optional interfaces. Errors wrap ErrNoTables if the tables are missing. Admin is safe for
-// concurrent use.
+// Admin lets operators read and change the messages in a file. It implements admin.Store. Errors wrap
+// ErrNoTables if the tables are missing. Admin is safe for concurrent use.
 type Admin struct {
 	*sharedAdmin
 	db *sql.DB
@@ -42,6 +41,9 @@ func Operate(ctx context.Context, tx *sql.Tx, op admin.Operation) (changed []int
 func Members(ctx context.Context, db *sql.DB) (members []admin.RelayStatus, err error) {
 	return sqlstore.Members(ctx, sqlstore.SQLite, db)
 }
+
+// MayAct returns true, because SQLite has no roles. It implements admin.Store.
+func (*Admin) MayAct(context.Context) (bool, error) { return true, nil }
 
 // Eraser returns the operations behind `postrider erase`. Applications do not need it.
 func (a *Admin) Eraser() erasure.Store { return eraser{a.sharedAdmin.Eraser(), a.db} }

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/testkit/timertest"
@@ -86,7 +85,7 @@ func TestBrokenTimerStopsNoOther(t *testing.T) {
 	if pass := firePass(t, s); pass.Fired != 2 || len(pass.Broken) != 1 || !strings.Contains(pass.Broken[0].Error, "not b") || pass.Next <= 0 {
 		t.Fatalf("got %+v", pass)
 	}
-	summary, err := sqlitestore.NewAdmin(s.DB()).Timers().(timers.Table[admin.Entry]).Summary(t.Context())
+	summary, err := sqlitestore.NewAdmin(s.DB()).TimerTable().Summary(t.Context())
 	if err != nil || summary.Broken != 1 || summary.FirstBroken.Key != "b" {
 		t.Errorf("got %+v, %v", summary, err)
 	}

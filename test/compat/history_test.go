@@ -23,7 +23,7 @@ func TestReleasedHistory(t *testing.T) {
 		case "sqlite":
 			store = sqlitestore.NewAdmin(connect(t, db))
 		case "mysql":
-			store = openStore(t, db).(*mysqlstore.Store).Admin().(admin.Historian)
+			store = openStore(t, db).(*mysqlstore.Store).Admin()
 		}
 		history := func(key, state string) (admin.History, string) {
 			var list struct{ Messages []admin.Item }

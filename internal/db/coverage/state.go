@@ -153,7 +153,7 @@ func (c *Cursor) CountSkipped(ctx context.Context, r Reader, topic string, numbe
 // HasRead reports whether the route took the topic at an earlier time.
 func (c *Cursor) HasRead(topic string) bool { return c.record.Read.of(topic) != nil }
 
-// ReadTopicHistory implements contract.TopicHistoryReader for all stores.
+// ReadTopicHistory implements TopicHistory of admin.Store for all stores.
 func ReadTopicHistory(ctx context.Context, r Reader, route string) (contract.TopicHistory, error) {
 	cursors, err := ReadCursors(ctx, r, AllShards, []string{route})
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -70,7 +69,7 @@ type Pass struct {
 // RetryBroken is the time between attempts to fire a timer that could not be enqueued.
 const RetryBroken = time.Minute
 
-// Table is what an operator's store returns as contract.TimerKeeper. Entry is admin.Entry.
+// Table is what an operator's store returns from TimerTable. Entry is admin.Entry.
 type Table[Entry any] interface {
 	// Summary describes the table for status. It reads a bounded number of rows.
 	Summary(ctx context.Context) (Summary, error)
@@ -82,15 +81,6 @@ type Table[Entry any] interface {
 	// keeps one locked for several seconds. It records the entry in the same transaction, as
 	// admin.Changer does, if it removed any.
 	Delete(ctx context.Context, list []Timer, entry *Entry) ([]Name, error)
-}
-
-// TableOf returns the timers of an admin.Store, or nil if it keeps none. Entry is admin.Entry. It is for
-// stores and test helpers: operators have contract.AdminCapabilities.
-func TableOf[Entry any](store any) (table Table[Entry]) {
-	if keeper, ok := store.(contract.TimerKeeper); ok {
-		table, _ = keeper.Timers().(Table[Entry])
-	}
-	return table
 }
 
 // Query selects timers. A field with its zero value selects all. The caller applies further filters.

@@ -13,7 +13,7 @@ import (
 
 // The constructs that can hide a contract.
 const (
-	lookup    = "looks for an optional interface: add a field in relay/capabilities.go, or to contract.AdminCapabilities"
+	lookup    = "looks for an optional interface: add a field in relay/capabilities.go, or a method to admin.Store"
 	anonymous = "asks for an anonymous interface: name it in internal/contract"
 )
 
@@ -58,7 +58,6 @@ func TestPlantedContracts(t *testing.T) {
 	for code, want := range map[string][]string{
 		`wrap.As[Sharer](s)`:               {lookup},
 		`wrap.RunOf(p)`:                    {lookup},
-		`timers.TableOf[Entry](s)`:         {lookup},
 		`func() { switch s.(type) {} }`:    {lookup},
 		`s.(Sharer)`:                       {lookup},
 		`s.(interface{ Reset() })`:         {lookup, anonymous},
@@ -89,7 +88,7 @@ func constructs(t *testing.T, path string, source any, harmless ...string) (foun
 			asked = node.Index
 		case *ast.SelectorExpr:
 			switch lastName(node.X) + "." + node.Sel.Name {
-			case "wrap.As", "wrap.RunOf", "timers.TableOf":
+			case "wrap.As", "wrap.RunOf":
 				found = append(found, lookup)
 			}
 		}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -88,7 +87,7 @@ func newFixture[Tx any](t *testing.T, s Store[Tx]) *fixture[Tx] {
 	return &fixture[Tx]{
 		T: t, store: s, writer: outbox.NewWriter(s.Inserter), began: time.Now().Truncate(time.Millisecond),
 		firer: s.Relay.Timers(),
-		table: s.Admin.(contract.TimerKeeper).Timers().(timers.Table[admin.Entry]),
+		table: s.Admin.TimerTable(),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/memstore"
 )
 
 // endlessStore has two routes with endless messages in every state. Only pending ones match.
@@ -34,7 +35,7 @@ func (s *endlessStore) Scan(_ context.Context, scan admin.Scan) (admin.Window, e
 }
 
 func TestOtherMatchesReadsABoundedPartOfEachRoute(t *testing.T) {
-	store := &endlessStore{}
+	store := &endlessStore{Store: memstore.NewAdmin(memstore.New(memstore.Options{}))}
 	matches, err := OtherMatches(t.Context(), admin.New(store), admin.Filter{Type: "paid"})
 	const want = "[at least 1,000 pending on route billing at least 1,000 pending on route mail]"
 	if got := fmt.Sprint(matches); err != nil || got != want {

@@ -107,7 +107,7 @@ func (o *heldOutbox) expectAllDiscarded(entry, count int64) {
 	}
 	var seqs []int64
 	for after := (admin.Ref{}); ; {
-		refs, err := o.operator.(admin.Historian).Changed(o.Context(), entry, after, 300)
+		refs, err := o.operator.Changed(o.Context(), entry, after, 300)
 		if o.check(err); len(refs) == 0 {
 			break
 		}

@@ -91,11 +91,7 @@ func (e *eraseCommand) Run(p *process, ctx context.Context) error {
 		return advice.Usage(errors.New("no message ID or filter other than --state is given"), "give IDs, or select messages with --key, --topic, --type, --payload, --since or --until")
 	}
 	return inEachShard(p, ctx, &e.adminFlags, !e.DryRun, func(ctx context.Context, o *office) error {
-		can, ok := o.store.(contract.Erasable[erasure.Store])
-		if !ok {
-			return errors.New("this database cannot erase messages")
-		}
-		store := can.Eraser()
+		store := o.store.Eraser()
 		result := eraseResult{DryRun: e.DryRun, KeysRemain: !e.KeysToo}
 		plan, err := e.plan(ctx, o, store, &result)
 		if err != nil {

@@ -50,7 +50,7 @@ type office struct {
 	config *config.Config
 	json   bool
 	db     database.Database
-	store  admin.Store
+	store  database.AdminStore
 	line   string // the result in a few words, for the output of a fleet
 }
 

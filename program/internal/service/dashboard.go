@@ -14,7 +14,6 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/dashboard"
-	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
@@ -156,8 +155,8 @@ func newDashboard(ctx context.Context, c *config.Config, db database.Database, d
 	if err != nil {
 		return nil, false, err
 	}
-	if roles := full.ResolveAdmin(store).Roles; roles != nil && !s.ReadOnly {
-		may, err := roles.MayAct(ctx)
+	if !s.ReadOnly {
+		may, err := store.MayAct(ctx)
 		s.ReadOnly = err == nil && !may // after an error, the first action finds out
 	}
 	d, err := dashboard.New(dashboard.Config{

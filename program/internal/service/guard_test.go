@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
 )
@@ -18,7 +17,9 @@ type unreadableRoutes struct {
 	err error
 }
 
-func (d unreadableRoutes) Admin(context.Context, bool) (admin.Store, error) { return nil, d.err }
+func (d unreadableRoutes) Admin(context.Context, bool) (database.AdminStore, error) {
+	return nil, d.err
+}
 
 // grantingStore counts the shards that it gives out.
 type grantingStore struct {

@@ -60,11 +60,8 @@ const headsSQL = `SELECT seq, id, topic, "key", type, created_at, length(payload
 
 // Serial is the Reader for SQLite and MySQL. There, messages appear in the order of their numbers.
 type Serial struct {
-	DB    sqltx.Querier // double quotes must enclose names
-	Store interface {
-		admin.Store
-		admin.TailReader
-	}
+	DB     sqltx.Querier // double quotes must enclose names
+	Store  admin.Store
 	Origin int64 // of all shards
 }
 

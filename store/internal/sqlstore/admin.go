@@ -22,8 +22,6 @@ type Admin struct {
 	database Database
 }
 
-var _ admin.Store = (*Admin)(nil)
-
 // NewAdmin returns an Admin for the tables in db.
 func NewAdmin(database Database, db *sql.DB) *Admin {
 	return &Admin{database.Dialect().pool(db), database}

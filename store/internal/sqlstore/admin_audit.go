@@ -123,8 +123,6 @@ func (a *Admin) countRoutes(ctx context.Context, entries []admin.Entry) error {
 	})
 }
 
-var _ admin.Historian = (*Admin)(nil)
-
 const (
 	attemptsSQL = `SELECT route, history FROM postrider_parked WHERE route IN (SELECT route FROM postrider_cursor) AND shard = ? AND seq = ?`
 

@@ -197,8 +197,6 @@ func filterFunc(f admin.Filter) (func(*admin.Item) bool, error) {
 	}, nil
 }
 
-var _ admin.KeyReader = (*Admin)(nil)
-
 const (
 	// blockedKeyListSQL counts in an index. It reads rows only for the keys that it returns. %s is
 	// the condition for the key ?2.

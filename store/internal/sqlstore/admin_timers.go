@@ -32,8 +32,8 @@ const (
 // lockedTimerPatience is how long Delete waits for locked timers. It outlasts the locks of a frozen relay.
 const lockedTimerPatience = 8 * time.Second
 
-// Timers lets operators read and delete timers. It is not for applications.
-func (a *Admin) Timers() any { return timerTable{a} }
+// TimerTable lets operators read and delete timers. It implements admin.Store.
+func (a *Admin) TimerTable() timers.Table[admin.Entry] { return timerTable{a} }
 
 type timerTable struct{ *Admin }
 

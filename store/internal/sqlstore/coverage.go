@@ -168,8 +168,6 @@ func (w coverageWriter) SaveShard(ctx context.Context, shard int, stored string)
 	return err
 }
 
-var _ contract.TopicHistoryReader = (*Admin)(nil)
-
 // TopicHistory lets package dashboard hide the payloads of a route's former topics. It is not for other programs.
 func (a *Admin) TopicHistory(ctx context.Context, route string) (history contract.TopicHistory, err error) {
 	err = a.read(ctx, func(tx *transaction) error {

@@ -21,9 +21,8 @@ const (
 
 // Add fills in s.Timers, or says there why it cannot. Call it after the rest of s was read, outside
 // that transaction, so that an error affects nothing else.
-func Add(ctx context.Context, store contract.TimerKeeper, o admin.StatusOptions, s *admin.Status) {
-	table := timers.TableOf[admin.Entry](store)
-	if table == nil || o.RoutesOnly || contract.IsWithoutTimers(ctx) {
+func Add(ctx context.Context, table timers.Table[admin.Entry], o admin.StatusOptions, s *admin.Status) {
+	if o.RoutesOnly || contract.IsWithoutTimers(ctx) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeLimit(ctx))

@@ -14,13 +14,12 @@ import (
 	"github.com/postrider/postrider/internal/db/timers"
 )
 
-// table is a store whose Summary is a function.
+// table has timers whose Summary is a function.
 type table struct {
 	timers.Table[admin.Entry]
 	summary func(context.Context) (timers.Summary, error)
 }
 
-func (t table) Timers() any                                         { return t }
 func (t table) Summary(ctx context.Context) (timers.Summary, error) { return t.summary(ctx) }
 
 func failing(err error) table {

@@ -28,7 +28,7 @@ func (s *store) AwaitChange(ctx context.Context, since time.Time) {
 // isCalm reports whether the roster is as the relay last saw it, and no timer is due soon.
 func (s *store) isCalm() bool {
 	w := s.p.w
-	waiting, err := timers.TableOf[admin.Entry](w.db.admin).Scan(w.ctx, timers.Query{Limit: admin.MaxLimit})
+	waiting, err := w.db.admin.TimerTable().Scan(w.ctx, timers.Query{Limit: admin.MaxLimit})
 	if err != nil || slices.ContainsFunc(waiting, func(t timers.Timer) bool { return time.Until(t.NotBefore) < 2*time.Second }) {
 		return false
 	}

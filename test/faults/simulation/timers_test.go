@@ -13,7 +13,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
 )
@@ -224,7 +223,7 @@ func (f firer) Fire(ctx context.Context) (timers.Pass, error) {
 
 // noteFired records that the waiting timers which have left the table were enqueued, in the order of their due times.
 func (w *world) noteFired(by *process, began time.Duration) {
-	table := w.db.admin.(contract.TimerKeeper).Timers().(timers.Table[admin.Entry])
+	table := w.db.admin.TimerTable()
 	stored, err := table.Scan(w.ctx, timers.Query{Limit: admin.MaxLimit})
 	if !w.ok("list the timers", err) {
 		return

@@ -19,7 +19,6 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/program/internal/advice"
@@ -43,9 +42,10 @@ type server struct {
 // operator is what the result of mysqlstore.Store.Admin can do.
 type operator interface {
 	doctor.MySQLStore
-	admin.TailReader
+	database.AdminStore
 	sqltx.Querier
-	contract.OriginReader
+	// Origin returns a value that changes after a failover or a restart of the server.
+	Origin(ctx context.Context) (int64, error)
 }
 
 // Open connects to the database. It refuses a server that is not supported.
@@ -94,7 +94,9 @@ func (s *server) operator(ctx context.Context) (operator, error) {
 }
 
 // Admin also works on a replica. An action fails there.
-func (s *server) Admin(ctx context.Context, _ bool) (admin.Store, error) { return s.operator(ctx) }
+func (s *server) Admin(ctx context.Context, _ bool) (database.AdminStore, error) {
+	return s.operator(ctx)
+}
 
 // Store returns an error if the server is read-only. A relay that is already running waits for the
 // primary instead.

@@ -224,7 +224,7 @@ func (p *DB) fleetStore() (relay.Store, error) {
 	return store, nil
 }
 
-func (p *DB) Admin(ctx context.Context, _ bool) (admin.Store, error) {
+func (p *DB) Admin(ctx context.Context, _ bool) (database.AdminStore, error) {
 	if err := p.Primary(ctx); err != nil {
 		return nil, err
 	}

@@ -191,7 +191,7 @@ func (s *sqlite) Store(ctx context.Context, _ *slog.Logger) (relay.Store, error)
 	return store, nil
 }
 
-func (s *sqlite) Admin(_ context.Context, write bool) (admin.Store, error) {
+func (s *sqlite) Admin(_ context.Context, write bool) (database.AdminStore, error) {
 	if s.look == nil {
 		return nil, sqlitestore.ErrNoTables
 	}

@@ -1,0 +1,48 @@
+package memstore
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/postrider/postrider/admin"
+)
+
+// BlockedKeys returns the keys that have blocked messages. It implements admin.KeyReader.
+func (a *Admin) BlockedKeys(_ context.Context, q admin.KeyQuery) (admin.BlockedKeys, error) {
+	a.store.mu.Lock()
+	defer a.store.mu.Unlock()
+	keys, firsts := []admin.BlockedKey{}, map[[2]string]int64{}
+	for at, c := range a.store.cursors {
+		if q.Route != "" && q.Route != at.route {
+			continue
+		}
+		heads := c.heads()
+		for key, l := range c.keys {
+			if len(l.blocked) == 0 || q.Key != "" && q.Key != key {
+				continue
+			}
+			k := admin.BlockedKey{Route: at.route, Key: key, Waiting: int64(len(l.blocked)), Since: l.blocked[0].message.CreatedAt}
+			if head := heads[key]; head != nil {
+				k.Head = &admin.Item{Ref: admin.Ref{Route: at.route, Place: admin.Place{Shard: at.shard, Seq: head.seq}}}
+			}
+			keys, firsts[[2]string{k.Route, key}] = append(keys, k), l.blocked[0].arrival
+		}
+	}
+	slices.SortFunc(keys, func(x, y admin.BlockedKey) int {
+		return cmp.Or(x.Since.Compare(y.Since), cmp.Compare(x.Route, y.Route),
+			cmp.Compare(firsts[[2]string{x.Route, x.Key}], firsts[[2]string{y.Route, y.Key}]), cmp.Compare(x.Key, y.Key))
+	})
+	return admin.BlockedKeys{Keys: keys[:min(len(keys), q.Limit)], Total: int64(len(keys))}, nil
+}
+
+// heads returns, by key, the first message for which blocked ones wait.
+func (c *cursor) heads() map[string]*parked {
+	heads := map[string]*parked{}
+	for _, p := range c.parked {
+		if first := heads[p.message.Key]; p.blocksParked() && (first == nil || p.arrival < first.arrival) {
+			heads[p.message.Key] = p
+		}
+	}
+	return heads
+}
