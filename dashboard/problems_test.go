@@ -21,8 +21,8 @@ func TestEveryProblemHasATitleAndSteps(t *testing.T) {
 	}
 }
 
-func TestAFindingOfAnotherStoreNeedsNoTitle(t *testing.T) {
-	f := admin.Finding{Kind: "quota", Route: "shop", Text: "the quota is used up", Mend: "SELECT 1"}
+func TestStepsOfAFindingComeFromItsMendOrTheConfig(t *testing.T) {
+	f := admin.Finding{Kind: "quota", Route: "shop", Title: "the quota is used up", Mend: "SELECT 1"}
 	d := new(Dashboard)
 	if p := d.problem(&admin.Status{}, f); p.Title != "Route shop: the quota is used up" || !slices.Equal(p.Steps, []string{"SELECT 1;"}) {
 		t.Errorf("%+v", p)

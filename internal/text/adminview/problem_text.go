@@ -182,3 +182,14 @@ func (p Problem) Steps(stepsOf func(admin.Finding) []phrase.Step) (steps []phras
 
 // IsSnooze reports whether a message's error is that of outbox.Snooze.
 func IsSnooze(err string) bool { return strings.Contains(err, stored.Snoozed) }
+
+// descriptionOf returns the parts of a finding's Text. The caller may change them.
+func descriptionOf(f admin.Finding) phrase.Description {
+	return phrase.Description{Title: f.Title, Sentences: slices.Clone(f.Sentences), ErrorLabel: f.ErrorLabel, Error: f.Error}
+}
+
+// FirstSentence shortens a text for a summary. The result has no full stop.
+func FirstSentence(text string) string {
+	first, _, _ := strings.Cut(text, ". ")
+	return strings.TrimSuffix(first, ".")
+}

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -45,7 +46,7 @@ func expectFullDisk(d *deployment.Deployment, statements ...string) {
 	d.Await("the status has an error", func() bool {
 		status := d.Status()
 		return slices.ContainsFunc(status.Findings(time.Hour), func(f admin.Finding) bool {
-			return f.Bad && strings.Contains(f.Next, "enlarge")
+			return f.Bad && strings.Contains(fmt.Sprint(f.Next), "enlarge")
 		})
 	})
 }

@@ -11,47 +11,13 @@ import (
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
-// This file guesses the parts of texts that arrive without them: findings that a user's store has made or
-// a user's program has changed, and the lines that the public API passes as strings.
-
-// descriptionOf returns the parts of a finding's Text.
-func descriptionOf(f admin.Finding) phrase.Description {
-	if d, ok := phrase.DescriptionOf(f.Title, f.Text, f.Error); ok {
-		return d
-	}
-	d := phrase.Description{Title: f.Title, Error: f.Error}
-	body := f.Text
-	if before, found := strings.CutSuffix(f.Text, f.Error); found && f.Error != "" {
-		body = strings.TrimRight(before, ": ")
-		if end := strings.LastIndex(body, ". "); end >= 0 && f.Title != "" {
-			body, d.ErrorLabel = body[:end+1], body[end+2:]
-		}
-	}
-	if f.Title == "" {
-		d.Title = strings.TrimSuffix(body, ".")
-		return d
-	}
-	for sentence := range strings.SplitAfterSeq(strings.TrimLeft(strings.TrimPrefix(body, f.Title), ".:; "), ". ") {
-		if sentence != "" {
-			d.Sentences = append(d.Sentences, phrase.About(sentence, strings.TrimSuffix(sentence, " ")))
-		}
-	}
-	return d
-}
-
-// FirstSentence shortens a text for a summary. The result has no full stop.
-func FirstSentence(text string) string {
-	first, _, _ := strings.Cut(text, ". ")
-	return strings.TrimSuffix(first, ".")
-}
+// This file finds the steps of findings, and of the advice that the public API passes as strings.
 
 // Advice returns the steps of a finding's Next. If they lack its Mend, that follows their first sentences.
 func Advice(f admin.Finding) []phrase.Step {
-	steps, ok := phrase.StepsOf(f.Next)
-	if !ok {
-		steps = Steps([]string{f.Next})
-	}
-	if f.Mend == "" || strings.Contains(f.Next, f.Mend) {
+	steps := slices.Clone(f.Next)
+	hasMend := func(step phrase.Step) bool { return strings.Contains(step.String(), f.Mend) }
+	if f.Mend == "" || slices.ContainsFunc(steps, hasMend) {
 		return steps
 	}
 	i := slices.IndexFunc(steps, func(step phrase.Step) bool { return step.Command != "" })
