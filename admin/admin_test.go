@@ -14,9 +14,6 @@ import (
 func TestFindings(t *testing.T) {
 	now := time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC)
 	shards := []admin.ShardStatus{{Owner: "relay-1"}, {Owner: "relay-2"}, {Owner: "relay-1"}, {}}
-	other := []admin.ShardStatus{
-		{Owner: "relay-1", Topics: []string{"a", "b"}}, {Owner: "relay-2", Topics: []string{"b"}}, {Owner: "relay-1", Topics: []string{"a", "b"}}, {Topics: []string{"c"}},
-	}
 	count := func(s outbox.State, n int64, more bool) []admin.StateCount {
 		return []admin.StateCount{{State: s, Count: n, AtLeast: more}}
 	}
@@ -27,7 +24,6 @@ func TestFindings(t *testing.T) {
 		{Name: "waiting", Orphaned: true, Parked: append(append(count(outbox.StateRetrying, 1, false), count(outbox.StateBlocked, 2, true)...), count(outbox.StateScheduled, 4, false)...)},
 		{Name: "slow", Pending: 9, Shards: shards, OldestPending: now.Add(-2 * time.Minute)},
 		{Name: "paused", Orphaned: true, Paused: true, PausedAt: now.Add(-2 * time.Hour), PausedBy: "anna", Pending: 3, OldestPending: now.Add(-time.Hour)},
-		{Name: "mixed", Shards: other},
 		{Name: "failing", Shards: shards, Parked: count(outbox.StateFailed, 1, false), LastError: "no such queue"},
 		{Name: "holding", Shards: shards, Parked: append(count(outbox.StateFailed, 2, false), count(outbox.StateBlocked, 31, false)...), LastError: "too large"},
 		{Name: "trying", Shards: shards, Parked: append(count(outbox.StateRetrying, 5, true), count(outbox.StateBlocked, 2, false)...)},
@@ -48,7 +44,6 @@ func TestFindings(t *testing.T) {
 		"bad orphaned waiting: no relay is running for it. More than 3 messages are waiting.",
 		"bad stuck slow: messages are late. 9 messages are waiting, the oldest for 2m. Relays relay-1, relay-2 are running.",
 		"bad paused paused: paused by anna 2h ago. 3 messages will wait until you resume it. The oldest has been waiting for 1h.",
-		"bad mixed mixed: its relays subscribe to different topics. Each skips the messages of the topics that it lacks. Now relay-1 has a,b, relay-2 has b.",
 		"bad failed failing: 1 message failed. Failed messages are kept, but are not retried automatically. Error: no such queue",
 		"bad failed holding: 2 messages failed. Failed messages are kept, but are not retried automatically. 31 messages are blocked behind an earlier message of the same key. Only those behind a failed message wait until you act. Error: too large",
 		"bad unrouted : no route subscribes to topic lost. 2 messages are unsent, the newest enqueued 1m ago.",

@@ -17,7 +17,7 @@ type Backlog struct {
 	// Keys and Tenants are sorted by size, the largest first.
 	Keys    []BacklogEntry `json:"keys,omitempty"`
 	Tenants []BacklogEntry `json:"tenants,omitempty"`
-	// TenantHeader is the header that identifies the Tenants. Older relays do not report it.
+	// TenantHeader is the header that identifies the Tenants.
 	TenantHeader string `json:"tenant_header,omitempty"`
 	// LimitReached means that a relay cannot set more messages aside, so newer ones wait behind the backlog.
 	LimitReached bool `json:"limit_reached,omitempty"`

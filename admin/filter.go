@@ -105,8 +105,6 @@ type Filter struct {
 	// and wherever they are skipped or unrouted. With this filter, a message that start: now left out
 	// also counts as skipped.
 	Dropped Fate `json:"dropped,omitempty"`
-
-	onRoutes bool // NoRoute selects messages on their routes, as if Route were set
 }
 
 // Validate returns an error if no message can match the filter.

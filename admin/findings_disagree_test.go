@@ -41,16 +41,3 @@ func TestRelaysThatDisagree(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyDifferentTopicsAreADisagreement(t *testing.T) {
-	for topics, want := range map[string]bool{"b,a,a": false, "a": true} {
-		s := admin.Status{Routes: []admin.RouteStatus{{Name: "orders", Shards: []admin.ShardStatus{
-			{Shard: 0, Owner: "relay-1", Topics: []string{"a", "b"}},
-			{Shard: 1, Owner: "relay-2", Topics: strings.Split(topics, ",")},
-		}}}}
-		found := s.Findings(0)
-		if disagree := len(found) > 0; disagree != want || disagree && found[0].Kind != admin.KindMixed {
-			t.Errorf("a,b and %s: %+v", topics, found)
-		}
-	}
-}

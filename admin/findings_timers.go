@@ -48,7 +48,7 @@ func (s *Status) overdueTimers() Finding {
 	switch {
 	case len(s.Relays) == 0:
 		f.describe(phrase.Fact("No relay or worker is running."), kept)
-		f.advise(phrase.Say("Start the service that normally runs the relay or worker. If a schedule runs relay --once, check that it still runs, in a version after 0.4.0."))
+		f.advise(phrase.Say("Start the service that normally runs the relay or worker. If a schedule runs relay --once, check that it still runs."))
 	case len(behind) > 0:
 		f.CatchingUp = true
 		f.describe(phrase.Fact("Many were due at once, and relay " + behind[0].Owner + " is firing them."))
@@ -73,8 +73,8 @@ func (s *Status) overdueTimers() Finding {
 		f.describe(phrase.Fact("Relay "+denied[0].Owner+" lacks the database privileges to fire timers."), kept)
 		f.advise(phrase.Say("Run doctor with the relay's database role, and then the GRANT that it prints. The relay notices that within a minute."))
 	default:
-		f.describe(phrase.Fact("No running relay or worker fires timers. Versions up to 0.4.0 do not."), kept)
-		f.advise(phrase.Say("Upgrade at least one relay or worker. It then fires the overdue timers at once."))
+		f.describe(phrase.Fact("No running relay or worker reports that it fires timers."), kept)
+		f.advise(phrase.Say("Look for database errors in their logs. If there are none, restart one, which may be frozen."))
 	}
 	return f
 }

@@ -243,7 +243,7 @@ func (r *RouteStatus) mayHaveSent(before *RouteStatus) bool {
 		}
 		reports[t.Relay] = true
 	}
-	return slices.ContainsFunc(r.Shards, func(s ShardStatus) bool { return s.Owner != "" && !reports[s.Owner] }) // an older relay
+	return slices.ContainsFunc(r.Shards, func(s ShardStatus) bool { return s.Owner != "" && !reports[s.Owner] }) // it has not reported yet
 }
 
 // rate returns how many messages a second the relays send.

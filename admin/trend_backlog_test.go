@@ -43,7 +43,7 @@ func TestTrendsFollowTheWholeBacklog(t *testing.T) {
 		"messages become blocked":  {start, parkedLook(10, 0, 50, parkedAs(blocked, 450)), &admin.Trend{}},
 		"messages are rejected":    {start, parkedLook(10, 0, 100, parkedAs(retrying, 400)), &admin.Trend{}},
 		"messages fail":            {start, parkedLook(10, 0, 400, parkedAs(failed, 100)), &admin.Trend{PerSecond: -10}},
-		"an older relay's fail":    {start, withoutTraffic(parkedLook(10, 0, 400, parkedAs(failed, 100))), &admin.Trend{PerSecond: -10}},
+		"fail without a report":    {start, withoutTraffic(parkedLook(10, 0, 400, parkedAs(failed, 100))), &admin.Trend{PerSecond: -10}},
 		"messages expire":          {start, parkedLook(10, 0, 400, parkedAs(outbox.StateExpired, 100)), &admin.Trend{PerSecond: -10}},
 		"a count is capped":        {start, parkedLook(10, 0, 50, capped), nil},
 		"an estimate was too high": {estimated(parkedLook(0, 0, 500)), parkedLook(10, 0, 50, parkedAs(blocked, 400)), &admin.Trend{}},

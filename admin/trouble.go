@@ -17,8 +17,7 @@ type Trouble struct {
 	// destination.
 	Shard *int `json:"shard,omitempty"`
 	// Recording means that the relay could not record its results on that shard. Otherwise it could not
-	// read the shard, or get or renew its lease, or it is an older relay, which does not distinguish these
-	// cases.
+	// read the shard, or get or renew its lease.
 	Recording bool `json:"recording,omitempty"`
 	// Class is the class of the last error:
 	//   - "unavailable": the destination accepts no messages. Messages use no attempt.
@@ -55,12 +54,12 @@ type Traffic struct {
 	// Rate is the number of messages per second, during the last few seconds.
 	Rate float64 `json:"rate"`
 	// MaxAttempts is the number of attempts after which a message fails. The waits between them grow
-	// from FirstWait to at most LongestWait, in seconds. Older relays report none of these.
+	// from FirstWait to at most LongestWait, in seconds.
 	MaxAttempts int     `json:"max_attempts,omitempty"`
 	FirstWait   float64 `json:"first_wait_seconds,omitempty"`
 	LongestWait float64 `json:"longest_wait_seconds,omitempty"`
 	// Stalled says why the route's handler makes no progress in this relay, and what to do. It is empty if
-	// the handler makes progress. Older relays do not report it.
+	// the handler makes progress.
 	Stalled string `json:"stalled,omitempty"`
 	// At is the time of the report, by the database's clock.
 	At time.Time `json:"at"`

@@ -391,7 +391,7 @@ components:
         route: {type: string}
         keys: {type: array, items: {$ref: "#/components/schemas/BacklogEntry"}}
         tenants: {type: array, items: {$ref: "#/components/schemas/BacklogEntry"}}
-        tenant_header: {type: string, description: "The header whose values the tenants are. Older relays do not report it"}
+        tenant_header: {type: string, description: "The header whose values the tenants are"}
         limit_reached: {type: boolean, description: "Newer messages wait behind the backlog"}
         suggest_order_none: {type: boolean, description: "The keys are sent in order to a destination that keeps no order"}
     BacklogEntry:
@@ -408,7 +408,7 @@ components:
         to: {type: string}
         sent: {type: integer, format: int64, description: "Since the relay started"}
         rate: {type: number, description: "Messages a second"}
-        max_attempts: {type: integer, format: int64, description: "After these a message fails. Older relays do not report it"}
+        max_attempts: {type: integer, format: int64, description: "After these a message fails"}
         stalled: {type: string, description: "Why the handler makes no progress"}
         first_wait_seconds: {type: number, description: "The wait after the first attempt"}
         longest_wait_seconds: {type: number, description: "The limit of the wait between two attempts"}

@@ -213,7 +213,7 @@ func (r *route) Policy() string {
 		if t.MaxAttempts > 1 {
 			text += " The backoff starts at " + seconds(t.FirstWait) + ", and is at most " + seconds(t.LongestWait) + "."
 		}
-		if t.MaxAttempts > 0 && !slices.Contains(all, text) {
+		if !slices.Contains(all, text) {
 			all = append(all, text)
 		}
 	}

@@ -90,7 +90,7 @@ func TestASequenceOfPlacesThatIsBehindKeepsTheOrder(t *testing.T) {
 
 // After a logical copy the tables have their rows, and the sequences stand at the
 // beginning. Operators can work all the same, and learn what mends it.
-func TestSequencesBehindTheirTablesAreFound(t *testing.T) {
+func TestActionsAreRecordedWhileTheAuditsSequenceIsBehind(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.enqueue(w.pool, "k", "1")
@@ -106,37 +106,9 @@ func TestSequencesBehindTheirTablesAreFound(t *testing.T) {
 			}
 		}
 	}
-	mends := func() (all []string) {
-		t.Helper()
-		status, err := operators.Status(t.Context(), admin.StatusOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, f := range status.Findings(0) {
-			if strings.Contains(f.Mend, "setval") {
-				all = append(all, f.Mend)
-			}
-		}
-		return all
-	}
 	pause()
-	if found := mends(); found != nil {
-		t.Errorf("nothing is behind, and yet: %q", found)
-	}
-	w.exec(`ALTER SEQUENCE postrider.parked_arrival_seq RESTART`)
 	w.exec(`ALTER TABLE postrider.audit ALTER id RESTART`)
-	found := mends()
-	if len(found) != 2 {
-		t.Errorf("two sequences are behind, found: %q", found)
-	}
-	for _, mend := range found {
-		w.exec(mend)
-	}
-	if found := mends(); found != nil {
-		t.Errorf("mended, and yet: %q", found)
-	}
-	w.exec(`ALTER TABLE postrider.audit ALTER id RESTART`)
-	pause() // which works all the same
+	pause()
 	pause()
 	entries, err := operators.Audit(t.Context(), 0, 10)
 	if err != nil || len(entries) != 6 {
@@ -144,7 +116,6 @@ func TestSequencesBehindTheirTablesAreFound(t *testing.T) {
 	}
 }
 
-// Otherwise status reports that the database was copied.
 func TestArrivalsDoNotPassTheirSequence(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

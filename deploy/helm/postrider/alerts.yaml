@@ -88,7 +88,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Timers were in use in the last week, but no running relay reports them, so they probably do not fire. The relays were rolled back to 0.4.0 or earlier, or have lost a privilege.
+          summary: Timers were in use in the last week, but no running relay reports them, so they probably do not fire. The relays may have lost a privilege.
       - alert: PostriderYielded
         expr: max by (namespace, database, route) (postrider_route_yielded) > 0 or max by (namespace) (postrider_fleet_yielded) > 0
         for: 5m

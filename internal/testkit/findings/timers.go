@@ -28,7 +28,7 @@ func timerExamples() []Example {
 	transaction := storefindings.Transaction{PID: 6120, VirtualID: "5/77", Session: `pid 6120, application "shop" of shop, idle in transaction`}
 	connection := storefindings.Connection{ID: 612, User: "shop", Host: "10.0.4.2:51844"}
 	return []Example{
-		example("timers: only older relays run").with(overdue(3, "")),
+		example("timers: no relay reports on them").with(overdue(3, "")),
 		example("timers: a transaction holds one").with(overdue(1, timers.ReportFiring)),
 		found("timers: a known transaction holds one", storefindings.PostgresTimerHolder(transaction)).with(overdue(1, timers.ReportFiring)),
 		found("timers: a known connection holds one", storefindings.MySQLTimerHolder(connection)).with(overdue(1, timers.ReportFiring)),

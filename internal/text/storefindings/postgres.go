@@ -124,19 +124,3 @@ func LargeSlot(slot admin.Slot, literal string) admin.Finding {
 	f := bad(KindSlot, title, risk+" The slot is unused: no program reads it.", phrase.Say("Start the relay that uses the slot, or drop the slot."))
 	return dropSlot(f, literal, "no message is lost, because relays can read them from the tables")
 }
-
-// ArrivalSequenceBehind reports that the sequence which orders the table parked is behind its rows.
-func ArrivalSequenceBehind(sequence string, at, highest int64, statement string) admin.Finding {
-	f := bad(admin.KindLog, "sequence "+sequence+" is behind the rows of its table",
-		fmt.Sprintf("It is at %d, but the rows have values up to %d, as after a logical copy of the database. "+
-			"A relay of an older Postrider version would send the messages of a key out of order.", at, highest))
-	return fixedBy(f, statement, "as the tables' owner: advances the sequence")
-}
-
-// AuditSequenceBehind reports that the identity column of the table audit is behind its rows.
-func AuditSequenceBehind(table string, at, highest int64, statement string) admin.Finding {
-	f := bad(admin.KindLog, "the identity column of "+table+" is behind the rows of its table",
-		fmt.Sprintf("It is at %d, but the rows have values up to %d, as after a logical copy of the database. "+
-			"In an older Postrider version, commands such as retry and pause would fail.", at, highest))
-	return fixedBy(f, statement, "as the tables' owner: advances the sequence")
-}

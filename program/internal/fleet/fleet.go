@@ -23,7 +23,7 @@ import (
 type Member struct {
 	Name      string
 	Databases []string // in order
-	Topics    string   // see Config.Topics; empty: an older version
+	Topics    string   // see Config.Topics
 	State     yield.State
 	Yielded   bool // it cannot send, and lists only the databases that no other relay knows
 }
@@ -168,7 +168,7 @@ func union(first, more []Member) []Member {
 
 // apply starts and stops the calls of Serve. It waits for none of them.
 func (f *Fleet[D]) apply(ctx context.Context, self Member, databases map[string]D) {
-	members := slices.DeleteFunc(union([]Member{self}, f.members), func(m Member) bool { return m.Topics != "" && m.Topics != f.Topics })
+	members := slices.DeleteFunc(union([]Member{self}, f.members), func(m Member) bool { return m.Topics != f.Topics })
 	ours := func(name string) bool { return slices.Contains(Rank(members, name, f.RelaysPerDatabase), f.Name) }
 	for name, s := range f.running {
 		select {
@@ -256,7 +256,7 @@ func (f *Fleet[D]) choose(databases map[string]D) {
 // self returns this relay's entry on the roster. databases must be in order.
 //
 // A relay that yields lists only the databases that no working relay knows. So all relays rank
-// without it, also those of older versions.
+// without it.
 func (f *Fleet[D]) self(databases []string) Member {
 	if f.own.Yielded {
 		databases = slices.DeleteFunc(databases, func(name string) bool {

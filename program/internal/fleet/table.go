@@ -53,7 +53,7 @@ func (t Table) Members(ctx context.Context) ([]Member, error) {
 }
 
 // The column databases also has marks. They sort before the names of databases, and no database can
-// have such a name. So older versions ignore them.
+// have such a name.
 const (
 	stateMark   = "/state="
 	topicsMark  = "/topics="
@@ -61,10 +61,7 @@ const (
 )
 
 func marked(m Member) []string {
-	marks := []string{stateMark + string(m.State)}
-	if m.Topics != "" {
-		marks = append(marks, topicsMark+m.Topics)
-	}
+	marks := []string{stateMark + string(m.State), topicsMark + m.Topics}
 	if m.Yielded {
 		marks = append(marks, yieldedMark)
 	}
@@ -72,7 +69,7 @@ func marked(m Member) []string {
 }
 
 func scanMember(row pgx.CollectableRow) (Member, error) {
-	m := Member{State: yield.Troubled} // an older version tells no state, and may be in the same outage
+	var m Member
 	err := row.Scan(&m.Name, &m.Databases)
 	m.Databases = slices.DeleteFunc(m.Databases, func(name string) bool {
 		if state, ok := strings.CutPrefix(name, stateMark); ok {

@@ -1,7 +1,6 @@
 package advice_test
 
 import (
-	"testing"
 	"time"
 
 	"github.com/postrider/postrider/admin"
@@ -140,25 +139,6 @@ func topicIncidents() []incident {
 				f.serve("shop", "mail", "sms")
 			},
 			shows: map[string][]string{"list --route --state unknown": {"good-1"}},
-		},
-		{
-			name: "relays of an earlier version have different topics", problem: problem{kind: admin.KindMixed, route: "shop"},
-			open: func(t *testing.T) *fixture { return onSQLiteShards(t, 2) },
-			stage: func(f *fixture) {
-				f.enqueue("sms", "good-1")
-				f.serve("shop", "mail")
-				f.awaitProblem(problem{kind: admin.KindUnrouted, topic: "sms"})
-				f.eventually("the route has read everything", func() error {
-					status := f.status()
-					shards := status.Route("shop").Shards
-					return programs.Unless(len(shards) == 2 && shards[0].Position == shards[0].Tail && shards[1].Position == shards[1].Tail, "%+v", shards)
-				})
-				f.stop("shop")
-				f.exec(`UPDATE postrider_cursor SET owner = 'old-' || shard, coverage = '', expires = (unixepoch() + 600) * 1000000 WHERE route = 'shop';
-					UPDATE postrider_cursor SET topics = '["mail","sms"]', topics_from = pos
-					WHERE route = 'shop' AND shard = (SELECT count(*) FROM postrider_log_1 WHERE key = 'good-1')`)
-			},
-			shows: map[string][]string{"list --route --state unrouted,unknown": {"good-1"}},
 		},
 		{
 			name: "the topic has moved with unread messages", problem: shopUnrouted,

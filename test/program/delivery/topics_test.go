@@ -123,7 +123,7 @@ func TestStatesSurviveANewTopic(t *testing.T) {
 		}
 		d.Run(0, "status --check")
 		d.Run(0, "replay --route notify --since 1h --yes")
-		d.Run(0, "replay --route notify --state unknown --topic sms --yes") // as v0.3.0 advises
+		d.Run(0, "replay --route notify --state skipped --topic sms --yes")
 		d.Run(0, wide)
 		expect(d, "requests", d.Arrived("notify"), 3*n)
 		expect(d, "sms sent", d.Count("--route notify --topic sms --state sent"), n)

@@ -25,7 +25,7 @@ func TestTimerAlerts(t *testing.T) {
 		after.addStatus(t, namespace, status, timerMetrics...)
 	}
 	want := map[string]string{
-		"timers: only older relays run":     "PostriderTimersOverdue",
+		"timers: no relay reports on them":  "PostriderTimersOverdue",
 		"timers: some are broken":           "PostriderTimersBroken",
 		"timers: the database is read-only": "PostriderShardFailing",
 	}
