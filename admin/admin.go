@@ -93,22 +93,6 @@ type Operation struct {
 	KeepExpires bool
 }
 
-// Operate performs an Operation inside the transaction that also records it. It returns the
-// sequence numbers of the messages that it changed. Every store has one.
-//
-// Operate works whether or not a relay has the lease on the shard. A relay learns of the change
-// shortly, and nothing is lost. If the relay is recording outcomes at the same time, one waits
-// for the other.
-//
-// Operate leaves a message unchanged, and does not return it, if the Action does not accept
-// its state. A message that the relay is publishing at the moment may still be sent. In
-// that case its state becomes sent, whatever the Action was.
-//
-// Discarding a pending message that is not parked differs: it revokes the lease, which the relay
-// notices when it next records outcomes. The message stays discarded even if it was sent in the
-// meantime.
-type Operate[Tx any] func(ctx context.Context, tx Tx, op Operation) (changed []int64, err error)
-
 // Store is what operators need from a store. Every method is required.
 type Store interface {
 	Reader
@@ -139,6 +123,18 @@ type Changer interface {
 	// Change performs op and records it in one transaction. It returns the sequence numbers of the
 	// messages that it changed. If entry has no ID, it is new: it gets an ID if anything was
 	// changed. If it has an ID, its count is increased.
+	//
+	// Change works whether or not a relay has the lease on the shard. A relay learns of the change
+	// shortly, and nothing is lost. If the relay is recording outcomes at the same time, one waits
+	// for the other.
+	//
+	// Change leaves a message unchanged, and does not return it, if the Action does not accept
+	// its state. A message that the relay is publishing at the moment may still be sent. In
+	// that case its state becomes sent, whatever the Action was.
+	//
+	// Discarding a pending message that is not parked differs: it revokes the lease, which the relay
+	// notices when it next records outcomes. The message stays discarded even if it was sent in the
+	// meantime.
 	Change(ctx context.Context, op Operation, entry *Entry) (changed []int64, err error)
 }
 

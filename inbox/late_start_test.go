@@ -48,19 +48,15 @@ func TestMiddlewareCannotHideARefusedStart(t *testing.T) {
 			return nil
 		}
 	}
-	for name, middleware := range map[string]inbox.Middleware{"swallows": swallow, "retries": inbox.Retry(inbox.RetryPolicy{Attempts: 10})} {
-		t.Run(name, func(t *testing.T) {
-			inService(t, func(s *service) {
-				s.enqueueExpiring(time.Second / 2)
-				s.start(routeTo("billing", s.busyInbox("billing", time.Second).Publisher(s.note("invoices"), middleware)))
-				s.after(1500*time.Millisecond, "invoices", "")
-				s.counts(0, 0, 0)
-				if expired := s.relay.Stats().Routes[0].Expired; expired != 1 {
-					s.Errorf("%d messages have expired", expired)
-				}
-			})
-		})
-	}
+	inService(t, func(s *service) {
+		s.enqueueExpiring(time.Second / 2)
+		s.start(routeTo("billing", s.busyInbox("billing", time.Second).Publisher(s.note("invoices"), swallow)))
+		s.after(1500*time.Millisecond, "invoices", "")
+		s.counts(0, 0, 0)
+		if expired := s.relay.Stats().Routes[0].Expired; expired != 1 {
+			s.Errorf("%d messages have expired", expired)
+		}
+	})
 }
 
 func TestStopLetsAWaitingCallRun(t *testing.T) {

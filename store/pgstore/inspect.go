@@ -117,13 +117,6 @@ func problemText(p admin.LogProblem) string {
 	return p.String()
 }
 
-// WentBack returns the error for a sequence that was reset below a route's position, so that new
-// messages would get sequence numbers that count as already processed. tail is the sequence's last
-// number, and pos the route's position. Applications do not need it.
-func (s Schema) WentBack(route string, shard int, tail, pos int64) error {
-	return logError(s.wentBack(route, shard, tail, pos))
-}
-
 func (s Schema) wentBack(route string, shard int, tail, pos int64) admin.LogProblem {
 	mend := s.repairScript(shard)
 	if pos >= FarNumber { // nothing tells how far the route had come, so it reads everything again

@@ -29,12 +29,6 @@ var _ admin.Store = (*Admin)(nil)
 // database may be opened in any other way. NewAdmin does not create or migrate tables.
 func NewAdmin(db *sql.DB) *Admin { return &Admin{sqlstore.NewAdmin(database{}, db), db} }
 
-// Operate applies an operator's action in the transaction tx. It returns the sequence numbers of
-// the messages that it changed. See admin.Operate. Applications do not need it.
-func Operate(ctx context.Context, tx *sql.Tx, op admin.Operation) (changed []int64, err error) {
-	return sqlstore.Operate(ctx, sqlstore.SQLite, tx, op)
-}
-
 // Members returns the running relays, sorted by owner. It omits relays that have sent no heartbeat
 // for the duration of a lease. Members also works with tables that lack migrations.
 // Applications do not need it.

@@ -39,11 +39,9 @@ const (
 )
 
 // describedSQL selects the destination and on_failure of the cursor c. They are empty if an older
-// relay had the last lease. But a failed message that closes its key proves hold.
+// relay had the last lease.
 const describedSQL = `CASE WHEN described_by = owner THEN destination ELSE '' END,
-	CASE WHEN described_by = owner THEN on_failure ELSE {sqlite}coalesce((SELECT 'hold' FROM (
-		SELECT state FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = c.shard AND {closing} ORDER BY key LIMIT 1000
-	) WHERE state = 'failed' LIMIT 1), ''){mysql}''{end} END`
+	CASE WHEN described_by = owner THEN on_failure ELSE '' END`
 
 // oldestAmong is how many messages of a state parkedOf compares. The first may have been scheduled.
 const oldestAmong = 100

@@ -213,12 +213,12 @@ func snooze(t *testing.T, s *Stream) {
 	msgs := s.keyed(t, 6, 2)
 	var seen Tally
 	began := time.Now()
-	Consume(t, s.Consumer(Settings{MaxDeliveries: 2}), inbox.Chain(func(_ context.Context, m outbox.Message) error {
+	Consume(t, s.Consumer(Settings{MaxDeliveries: 2}), func(_ context.Context, m outbox.Message) error {
 		if seen.Note(m) <= snoozes && m.ID == msgs[0].ID {
 			return outbox.Snooze(delay, nil)
 		}
 		return nil
-	}, inbox.Retry(inbox.RetryPolicy{Initial: time.Hour})))
+	})
 	s.allHandled(t)
 	seen.InOrder(t, msgs)
 	if n, took := seen.Times(msgs[0]), time.Since(began); n != snoozes+1 || took < snoozes*delay {

@@ -34,13 +34,13 @@ func TestStaleRecordOfARouteStopsNoRelay(t *testing.T) {
 	})
 }
 
-// Older relays do leave their topics and their held keys.
+// Older relays do leave their topics.
 func TestToKeepsWhatAnOlderRelayHasLeft(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
 		s := newShop(t, db)
 		s.holdKey(`"orders.*"`)
 		s.servedByOlderRelay()
-		s.startRelay("--to", "sqs://"+s.queue, "--route", "billing").wantRefusal("all topics instead of orders.*", "turn off on_failure: hold")
+		s.startRelay("--to", "sqs://"+s.queue, "--route", "billing").wantRefusal("all topics instead of orders.*")
 	})
 }
 
