@@ -141,12 +141,7 @@ func (n *session) close() {
 
 // startStream creates the slot and starts the stream. The slot does not contain transactions
 // that were open before. Polls find their messages.
-func (n *session) startStream(ctx context.Context, oldSlot *pgstore.SlotFacts) error {
-	if oldSlot != nil {
-		if err := n.dropSlot(ctx, oldSlot); err != nil {
-			return err
-		}
-	}
+func (n *session) startStream(ctx context.Context) error {
 	if err := n.createSlot(ctx); err != nil {
 		return err
 	}

@@ -146,7 +146,6 @@ func quoteName(name string) string {
 // Error codes of PostgreSQL (documentation, "PostgreSQL Error Codes").
 const (
 	insufficientPrivilege = "42501"
-	undefinedObject       = "42704"
 	duplicateObject       = "42710"
 	objectInUse           = "55006"
 	invalidAuthorization  = "28000"
@@ -166,16 +165,6 @@ func errorCode(err error) string {
 // The slot is temporary. The server drops it when the connection ends, for whatever reason. A
 // slot that stayed behind would keep the write-ahead log until the server's disk is full.
 // Dropping it loses nothing, because the leases know what was read.
-
-// dropSlot drops a lasting slot of ours. Earlier versions created such slots.
-func (n *session) dropSlot(ctx context.Context, oldSlot *pgstore.SlotFacts) error {
-	err := pglogrepl.DropReplicationSlot(ctx, n.conn, oldSlot.Name, pglogrepl.DropReplicationSlotOptions{})
-	if err != nil && errorCode(err) != undefinedObject {
-		return &replicationError{fmt.Errorf("drop slot %s: %w", oldSlot.Name, err)}
-	}
-	n.cfg.Logger.Info("dropped an unused replication slot that kept the write-ahead log", "slot", oldSlot.Name, "retained_bytes", oldSlot.Retained)
-	return nil
-}
 
 const creatingSlot = "the server creates the slot, and waits for all open transactions to end"
 

@@ -89,21 +89,18 @@ func TestNoSlotStays(t *testing.T) {
 	r.awaitNoSlot()
 }
 
-// An earlier version left a slot that stays. It goes, and messages come by the stream.
-func TestSlotOfAnEarlierVersion(t *testing.T) {
-	testsize.Slow(t)
+// A permanent slot would fill the disk. The stream says how to drop it, and begins once it is gone.
+func TestAPermanentSlotIsRefused(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.exec(`SELECT pg_create_logical_replication_slot($1, 'pgoutput')`, slotOfPostgres)
-	s, _, stop := r.startFedConsumer(nil, nil)
-	if got := r.text(`SELECT string_agg(slot_name || ' ' || temporary, ', ') FROM pg_replication_slots`); got != slotOfPostgres+" true" {
-		t.Errorf("the slots are %s", got)
-	}
-	if st := s.Status(); st.Slot != slotOfPostgres {
-		t.Errorf("%+v", st)
-	}
+	s, stop := r.startStream(func(*wal.Config) {})
+	st := r.awaitState(s, wal.Refused, "slot "+slotOfPostgres+" is permanent and unused")
 	stop()
+	r.exec(st.Remedy)
 	r.awaitNoSlot()
+	s, _ = r.startStream(func(*wal.Config) {})
+	r.awaitStreaming(s)
 }
 
 // A stream that is not to make the publication says how to, and begins once it is there.

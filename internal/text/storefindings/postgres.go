@@ -121,6 +121,6 @@ func LargeSlot(slot admin.Slot, literal string) admin.Finding {
 	if slot.Active {
 		return bad(KindSlot, title, risk, phrase.Run("doctor", "shows why the slot does not advance"))
 	}
-	f := bad(KindSlot, title, risk+" The slot is unused: no program reads it.", phrase.Say("Start the relay that uses the slot, or drop the slot."))
+	f := bad(KindSlot, title, risk+" The slot is unused: no program reads it.", phrase.Say("Relays use only temporary slots. Unless another program reads this one, drop it."))
 	return dropSlot(f, literal, "no message is lost, because relays can read them from the tables")
 }

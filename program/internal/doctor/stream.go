@@ -195,7 +195,7 @@ func checkSlot(f *facts) []Finding {
 	limit, database := int64(f.Config.WAL.MaxRetained), f.server.is.Database
 	text := fmt.Sprintf("the relays' slot %s retains %s of WAL (wal.max_retained is %s)", name, retained(ours), display.MiB(limit))
 	const unread = ", and no relay streams from it. The WAL grows with every write and can fill the database's disk."
-	idle := []phrase.Step{phrase.Say("Start a relay. If relays should no longer stream, drop the slot:"), dropOwnSlot(name)}
+	idle := []phrase.Step{phrase.Say("Drop the slot. A relay that streams creates a temporary one:"), dropOwnSlot(name)}
 	switch {
 	case !ours.Streams(database):
 		return f.hindrance(fmt.Sprintf("the slot name %s is taken by a slot that is not a %s slot of database %s", name, pgstore.StreamPlugin, database),
@@ -248,7 +248,7 @@ func otherSlot(s *pgstore.SlotFacts, limit int64) []Finding {
 	}
 	if leftOver {
 		mend = []phrase.Step{
-			phrase.Say("Start the relay that uses the slot. If it is gone for good, drop the slot:"),
+			phrase.Say("Relays use only temporary slots. Unless another program reads this one, drop it:"),
 			phrase.SQL(dropSlot(s.Name), "a relay loses no message, but any other reader cannot resume afterwards"),
 		}
 	}
