@@ -73,7 +73,7 @@ func (s *Status) overdueTimers() Finding {
 		f.describe(phrase.Fact("Relay "+denied[0].Owner+" lacks the database privileges to fire timers."), kept)
 		f.advise(phrase.Say("Run doctor with the relay's database role, and then the GRANT that it prints. The relay notices that within a minute."))
 	default:
-		f.describe(phrase.Fact("No running relay or worker reports that it fires timers."), kept)
+		f.describe(phrase.Fact("No running relay or worker fires timers, as far as their reports show."), kept)
 		f.advise(phrase.Say("Look for database errors in their logs. If there are none, restart one, which may be frozen."))
 	}
 	return f

@@ -198,7 +198,7 @@ var problems = describe("problems", "Problems that postrider status reports, by 
 type problemLabels struct{ route, kind, level string }
 
 // countProblems counts the findings of a Status. One series is always there, so that alerts can tell a
-// healthy database from a relay that does not export this metric.
+// healthy database from one whose status cannot be read.
 func countProblems(s *admin.Status) map[problemLabels]int {
 	counts := map[problemLabels]int{{kind: string(admin.KindUnknown), level: string(adminview.Error)}: 0}
 	for _, f := range s.Findings(admin.DefaultMaxAge) {

@@ -1,8 +1,8 @@
 # Prometheus rules for Postrider. `postrider status` shows the cause of an alert, and the command
 # that helps. Only the metrics of a fleet have the label database.
 #
-# postrider_problems counts the problems that `status` reports. A term that ends with
-# "unless on (...) postrider_problems" applies only while no relay exports that metric.
+# postrider_problems counts the problems that `status` reports. The term that ends with
+# "unless on (...) postrider_problems" applies while no relay can read the status from the database.
 # A rule that reads ALERTS is silent while the alert for its cause fires, so keep their order.
 groups:
   - name: postrider
@@ -47,9 +47,6 @@ groups:
             or max by (namespace, database, route) (postrider_oldest_parked_age_seconds{state="blocked"}) > 60
               and on (namespace, database, route) postrider_problems{kind="orphaned",level="error"}
               unless on (namespace, database, route) postrider_problems{kind=~"failed|retrying",level="error"}
-            or max by (namespace, database, route) (postrider_oldest_pending_age_seconds) > 60
-              unless on (namespace, database, route) postrider_route_paused > 0
-              unless on (namespace, database) postrider_problems
           )
           unless on (namespace, database, route) ALERTS{alertname=~"PostriderMustAct|PostriderDestinationAway|PostriderShardFailing",alertstate="firing"}
           unless on (namespace, database) ALERTS{alertname="PostriderShardFailing",alertstate="firing",route=""}
@@ -58,10 +55,7 @@ groups:
         annotations:
           summary: Messages have been waiting to be sent for more than a minute, on a route that is not paused.
       - alert: PostriderFailed
-        expr: |-
-          max by (namespace, database, route) (postrider_problems{kind="failed",level="error"})
-          or max by (namespace, database, route) (postrider_parked_messages{state="failed"}) > 0
-            unless on (namespace, database) postrider_problems
+        expr: max by (namespace, database, route) (postrider_problems{kind="failed",level="error"})
         labels: {severity: warning}
         annotations:
           summary: Messages have failed, and are not retried automatically. They stay until you retry or discard them.
@@ -103,11 +97,7 @@ groups:
           summary: Writes to an adopted or captured table may not become messages. Run postrider status for the repair.
       - alert: PostriderOrphaned
         expr: |-
-          (
-            max by (namespace, database, route) (postrider_problems{kind="orphaned"})
-            or max by (namespace, database, route) (postrider_route_orphaned) > 0
-              unless on (namespace, database) postrider_problems
-          )
+          max by (namespace, database, route) (postrider_problems{kind="orphaned"})
           unless on (namespace, database, route) ALERTS{alertname="PostriderLate",alertstate="firing"}
         for: 5m
         labels: {severity: warning}
@@ -119,20 +109,13 @@ groups:
         annotations:
           summary: Retention cleanup is failing, so the tables keep growing. The relay's log has the error.
       - alert: PostriderPauseForgotten
-        expr: |-
-          max by (namespace, database, route) (postrider_problems{kind="paused",level="error"})
-          or max by (namespace, database, route) (postrider_oldest_pending_age_seconds) > 60
-            and on (namespace, database, route) postrider_route_paused > 0
-            unless on (namespace, database) postrider_problems
+        expr: max by (namespace, database, route) (postrider_problems{kind="paused",level="error"})
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: A route is paused, and its messages have waited for more than an hour. They are sent when you resume it.
       - alert: PostriderUnrouted
-        expr: |-
-          max by (namespace, database) (postrider_problems{kind="unrouted",level="error"})
-          or max by (namespace, database) (postrider_unrouted_messages) > 0
-            unless on (namespace, database) postrider_problems
+        expr: max by (namespace, database) (postrider_problems{kind="unrouted",level="error"})
         labels: {severity: warning}
         annotations:
           summary: Some messages will not be sent by any route. They stay until you replay or discard them.

@@ -8,8 +8,7 @@ import (
 // Suggested commands are adapted to a program that runs postrider for its users, such as
 // Django's manage.py. That program supplies the database, so a plain "postrider" would not work.
 //
-// It describes itself in environment variables, because older binaries ignore those. Their values
-// are only printed, and never run.
+// It describes itself in environment variables. Their values are only printed, and never run.
 
 // CallerPrefix begins the names of the variables.
 const CallerPrefix = "POSTRIDER_CALLER_"

@@ -150,8 +150,7 @@ func exampleStatus(t *testing.T, name string) admin.Status {
 	return all[i].Status
 }
 
-// These incidents also have the metrics of the relay's own work. Each is tried with a relay that
-// exports postrider_problems, and with an older one.
+// These incidents also have the metrics of the relay's own work.
 func TestOneCauseFiresOneAlert(t *testing.T) {
 	t.Parallel()
 	const away = `route="billing",destination="https://billing.example"`
@@ -160,7 +159,6 @@ func TestOneCauseFiresOneAlert(t *testing.T) {
 	for _, incident := range []struct {
 		name, example, alert string
 		relay                map[string]string // metrics and their labels
-		onlyNew              bool
 	}{
 		{name: "outage", example: "a destination is unavailable", alert: "PostriderDestinationAway",
 			relay: map[string]string{"postrider_destination_away_seconds": away}},
@@ -169,10 +167,10 @@ func TestOneCauseFiresOneAlert(t *testing.T) {
 		{name: "database error", example: "a database error stalls shards", alert: "PostriderShardFailing",
 			relay: map[string]string{"postrider_shards_failing": `route="audit"`}},
 		{name: "backlog", example: "a backlog grows", alert: "PostriderLate"},
-		{name: "retrying", example: "messages keep failing their attempts", alert: "PostriderProblem", onlyNew: true}, // one poison message pages nobody
-		{name: "blocked", example: "blocked messages are late", alert: "PostriderLate", onlyNew: true},
-		{name: "blocked, with errors", example: "errors are younger than the blocked messages", alert: "PostriderLate", onlyNew: true},
-		{name: "blocked, without a relay", example: "blocked messages have no relay", alert: "PostriderLate", onlyNew: true},
+		{name: "retrying", example: "messages keep failing their attempts", alert: "PostriderProblem"}, // one poison message pages nobody
+		{name: "blocked", example: "blocked messages are late", alert: "PostriderLate"},
+		{name: "blocked, with errors", example: "errors are younger than the blocked messages", alert: "PostriderLate"},
+		{name: "blocked, without a relay", example: "blocked messages have no relay", alert: "PostriderLate"},
 		{name: "no relay", example: "a route has no relay", alert: "PostriderLate"},
 		{name: "unused route", example: "a route with topics has no relay and no backlog", alert: "PostriderOrphaned"},
 		{name: "pause", example: "a pause was forgotten", alert: "PostriderPauseForgotten"},
@@ -182,20 +180,18 @@ func TestOneCauseFiresOneAlert(t *testing.T) {
 			relay: map[string]string{"postrider_route_source_broken": `route="outbox-2"`}},
 		{name: "broken capture", example: "captured table: its trigger is disabled", alert: "PostriderSourceBroken",
 			relay: map[string]string{"postrider_route_source_broken": `route="search"`}},
-		{name: "broken capture without a route", example: "captured table: its trigger is disabled", alert: "PostriderProblem", onlyNew: true},
+		{name: "broken capture without a route", example: "captured table: its trigger is disabled", alert: "PostriderProblem"},
 	} {
-		for version, omit := range map[string][]string{"new": nil, "old": {"postrider_problems", "postrider_backlog_messages"}} {
-			if incident.onlyNew && omit != nil {
-				continue
-			}
-			namespace := incident.name + ", " + version
-			c.addStatus(t, namespace, exampleStatus(t, incident.example), omit...)
-			for name, labels := range incident.relay {
-				c.add(namespace, name, labels, 100)
-			}
-			want[namespace] = incident.alert
+		c.addStatus(t, incident.name, exampleStatus(t, incident.example))
+		for name, labels := range incident.relay {
+			c.add(incident.name, name, labels, 100)
 		}
+		want[incident.name] = incident.alert
 	}
+
+	// A relay reports an outage also while it cannot read the status.
+	c.add("outage without a status", "postrider_destination_away_seconds", away, 100)
+	want["outage without a status"] = "PostriderDestinationAway"
 
 	// A lock on a table is reported for the database, and delays its routes.
 	c.add("lock", "postrider_problems", `kind="locked",level="error"`, 1)

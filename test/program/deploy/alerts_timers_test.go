@@ -13,13 +13,13 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// The relays are replaced by older ones, which export nothing about timers. That matters only where timers
+// The relays lose their privileges on timers, and export nothing about them. That matters only where timers
 // were in use. Meanwhile, each problem with timers fires one alert.
 func TestTimerAlerts(t *testing.T) {
 	t.Parallel()
 	var before, after incidents
 	timerMetrics := []string{"postrider_waiting_timers", "postrider_overdue_timer_age_seconds"}
-	for namespace, waiting := range map[string]int64{"rolled back": 5, "no timers": 0} {
+	for namespace, waiting := range map[string]int64{"denied": 5, "no timers": 0} {
 		status := admin.Status{Timers: admin.TimerStatus{Waiting: waiting}}
 		before.addStatus(t, namespace, status)
 		after.addStatus(t, namespace, status, timerMetrics...)
@@ -33,7 +33,7 @@ func TestTimerAlerts(t *testing.T) {
 		before.addStatus(t, name, exampleStatus(t, name))
 		after.addStatus(t, name, exampleStatus(t, name))
 	}
-	want["rolled back"] = "PostriderTimersUnwatched"
+	want["denied"] = "PostriderTimersUnwatched"
 
 	var served atomic.Pointer[incidents]
 	served.Store(&before)
@@ -54,7 +54,7 @@ scrape_configs: [{job_name: postrider-relay, static_configs: [{targets: [%q]}]}]
 		})
 		return found
 	}
-	await(`postrider_waiting_timers{namespace="rolled back"}`)
+	await(`postrider_waiting_timers{namespace="denied"}`)
 	served.Store(&after)
 
 	firing := map[string][]map[string]string{}
