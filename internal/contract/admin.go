@@ -36,7 +36,7 @@ var ErrRevoked = errors.New("an operator revoked it")
 // ErrDiskFull accompanies a store's error if the database server has said that it has no space left.
 var ErrDiskFull = errors.New("the database has no space left")
 
-// ErrLocked accompanies an error of CallKeeper's HandBack if the database server has ended a wait for a lock.
+// ErrLocked accompanies an error of a lease's HandBack if the database server has ended a wait for a lock.
 var ErrLocked = errors.New("the database has stopped waiting for a lock")
 
 type withoutTimersKey struct{}

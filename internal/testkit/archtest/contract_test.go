@@ -13,14 +13,14 @@ import (
 
 // The constructs that can hide a contract.
 const (
-	lookup    = "looks for an optional interface: add a field in relay/capabilities.go, or a method to admin.Store"
+	lookup    = "looks for an optional interface: add a method to the store's contract, or a field in relay/publisher_capabilities.go"
 	anonymous = "asks for an anonymous interface: name it in internal/contract"
 )
 
-// resolvers are the packages that find the optional interfaces of their stores in one place.
+// resolvers are the packages that must not ask a store what it can do.
 var resolvers = []string{"relay", "admin", "dashboard", "internal/erasure"}
 
-// assertions are the only types that these packages assert outside relay/capabilities.go. No store has them.
+// assertions are the only types that these packages assert outside relay/publisher_capabilities.go. No store has them.
 var assertions = map[string][]string{
 	"dashboard": {"overview.Fleet", "*Dashboard", "download", "figure[T]", "T", "[]any", "[]consumerDelay", "func(time.Time) string"},
 }
@@ -39,7 +39,7 @@ func TestNoHiddenContracts(t *testing.T) {
 		for _, path := range slices.DeleteFunc(files, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
 			name := p.Path + "/" + filepath.Base(path)
 			permitted := map[string]bool{
-				lookup:    !slices.Contains(resolvers, p.Path) || name == "relay/capabilities.go",
+				lookup:    !slices.Contains(resolvers, p.Path) || name == "relay/publisher_capabilities.go",
 				anonymous: name == "internal/wrap/wrap.go", // Unwrap
 			}
 			for _, construct := range constructs(t, path, nil, assertions[p.Path]...) {
