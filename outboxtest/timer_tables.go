@@ -62,9 +62,7 @@ type postgresTimers struct {
 
 func (p postgresTimers) timers(ctx context.Context) ([]timers.Timer, error) {
 	table := p.schema.Table("timer")
-	// Without the function, a table with this name is the application's.
-	readable := fmt.Sprintf(`SELECT has_table_privilege(to_regclass(convert_from(decode('%x', 'hex'), 'UTF8')), 'SELECT') IS TRUE
-		AND to_regproc(convert_from(decode('%x', 'hex'), 'UTF8')) IS NOT NULL`, table, p.schema.Table("schedule_bytes"))
+	readable := fmt.Sprintf(`SELECT has_table_privilege(convert_from(decode('%x', 'hex'), 'UTF8'), 'SELECT')`, table)
 	return p.query.timers(ctx, readable, `SELECT id, key, topic, type, not_before, latest, expires FROM `+table+` ORDER BY created_at`)
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -15,14 +14,12 @@ import (
 
 // Numbers of the server's errors. They are the same on MySQL and MariaDB, unless a comment names one.
 const (
-	codeNoColumn       = 1054
 	codeDuplicate      = 1062
 	codeUnknown        = 1105
 	codeTableDenied    = 1142
 	codeColumnDenied   = 1143
 	codeNoTable        = 1146
 	codePacketTooLarge = 1153
-	codeNoIndex        = 1176
 	codeNoVariable     = 1193
 	codeLockTimeout    = 1205
 	codeDeadlock       = 1213
@@ -61,11 +58,8 @@ func isBroken(err error) bool {
 	return network || errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn)
 }
 
-// Denied includes a missing table of timers, because a migration skips it for lack of a privilege.
-// A missing column or index means that the table is an application's.
 func (*engine) Denied(err error) bool {
-	noTimers := hasCode(err, codeNoTable) && strings.Contains(err.Error(), ".postrider_timer'")
-	return noTimers || hasCode(err, codeTableDenied, codeColumnDenied, codeNoColumn, codeNoIndex)
+	return hasCode(err, codeTableDenied, codeColumnDenied)
 }
 
 func (*engine) TimedOut(err error) bool { return hasCode(err, codeStatementTime, codeExecutionTime) }

@@ -28,7 +28,7 @@ func takenErrorSQL(create, database string) string {
 	for _, match := range columnDefinition.FindAllStringSubmatch(create, knownByColumns) {
 		columns = append(columns, literal(match[1]))
 	}
-	return fmt.Sprintf(`(SELECT CONCAT('table ', table_name, ' is not the outbox''s, which needs this name: rename it, and run this again')
+	return fmt.Sprintf(`(SELECT CONCAT('table ', table_name, ' is not the outbox''s, which needs this name: rename it, or give the outbox a database of its own')
 	FROM information_schema.columns WHERE table_schema = %s AND %s
 	GROUP BY table_name HAVING SUM(column_name IN (%s)) < %d LIMIT 1)`, database, isTable, strings.Join(columns, ", "), len(columns))
 }

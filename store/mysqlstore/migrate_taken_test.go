@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
@@ -39,7 +38,7 @@ func TestNoScriptAdoptsAnApplicationsTable(t *testing.T) {
 func TestAnUpgradeGrantsNothingOnAnApplicationsTimers(t *testing.T) {
 	for name, before := range map[string]string{
 		"version 2":      "UPDATE postrider_meta SET value = 2 WHERE name = 'version'",
-		"timers skipped": "INSERT INTO postrider_meta (name, value) VALUES ('timers_skipped', 1)",
+		"timers skipped": skipTimersSQL,
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachShop(t, func(s *shop) {
@@ -48,13 +47,9 @@ func TestAnUpgradeGrantsNothingOnAnApplicationsTimers(t *testing.T) {
 				s.run(s.db, "CREATE TABLE postrider_timer (id INT PRIMARY KEY)")
 				s.run(s.db, "CREATE ROLE "+s.config.DBName+"old")
 				s.run(s.db, "GRANT SELECT ON postrider_log_0 TO "+s.config.DBName+"old")
-				s.fails(s.migrate(1), "rename it")
+				s.fails(s.migrate(1), "rename it, or give the outbox a database of its own")
 				s.fails(s.grantRoles(1), "rename it")
 				s.grantsNothingOn("postrider_timer")
-				status, err := admin.New(openStore(s.TB, s.config).Admin()).Status(s.ctx, admin.StatusOptions{})
-				if err != nil || status.Timers.Error != "" {
-					s.Errorf("status: %v, %+v", err, status.Timers)
-				}
 
 				s.run(s.db, "RENAME TABLE postrider_timer TO egg_timer")
 				s.must(s.migrate(1))

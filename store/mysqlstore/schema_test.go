@@ -32,22 +32,15 @@ func (s *shop) runPackaged(statements []string, shards int) (err error) {
 	defer func() { err = errors.Join(err, run(vectors.ReadSchema(s, "mysql").Cleanup)) }()
 	for _, query := range statements {
 		var next []string
-		var mayBeDenied bool
 		err := sqltx.EachRow(s.ctx, conn, strings.ReplaceAll(query, "__SHARDS__", strconv.Itoa(shards)), nil, func(scan func(...any) error) error {
 			var action, text string
 			if err := scan(&action, &text); err != nil || action == "fail" {
 				return errors.Join(err, errors.New(text))
 			}
-			if mayBeDenied = action == "try"; action != "warn" {
-				next = append(next, text)
-			}
+			next = append(next, text)
 			return nil
 		})
-		err = errors.Join(err, run(next))
-		if mayBeDenied && err != nil && strings.Contains(err.Error(), "Error 1142") {
-			err = run([]string{"SET @postrider_denied = 1"})
-		}
-		if err != nil {
+		if err := errors.Join(err, run(next)); err != nil {
 			return err
 		}
 	}

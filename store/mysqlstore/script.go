@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/outdated"
 	"github.com/postrider/postrider/store/internal/migration"
 )
 
@@ -31,6 +30,7 @@ DELETE FROM postrider_member WHERE @postrider_version < %[1]d;
 `
 	setVersionSQL = `INSERT INTO postrider_meta (name, value) VALUES ('compatible_from', %[1]d), ('version', %[2]d)
 	ON DUPLICATE KEY UPDATE value = GREATEST(value, IF(name = 'version', %[2]d, %[1]d));
+DELETE FROM postrider_meta WHERE ` + isTimersMark + `;
 `
 )
 
@@ -47,7 +47,7 @@ func Script(from, shards int) (string, error) {
 	}
 	shards = cmp.Or(shards, defaultShards)
 	return h.Script(from, func() string {
-		return surveyScript(h, from, strconv.Itoa(shards)) + stopSQL + migrationScript(h, from, shards) + endScript(h)
+		return surveyScript(h, from, strconv.Itoa(shards)) + stopSQL + timersFirstScript(h) + migrationScript(h, from, shards) + endScript(h)
 	})
 }
 
@@ -55,9 +55,6 @@ func migrationScript(h migration.History, from, shards int) string {
 	script := beginScriptSQL
 	for _, m := range h[from:] {
 		script += m.Script(shards)
-		if m.Name == outdated.TimersMigration {
-			script += outdated.UnmarkTimersSQL + ";\n"
-		}
 	}
 	return script
 }
@@ -113,7 +110,8 @@ const (
 	fromTables = "FROM information_schema.tables WHERE table_schema = DATABASE()"
 	isLogTable = "table_name REGEXP '^postrider_log_[0-9]+$'"
 
-	readMetaSQL = `SELECT COALESCE(MAX(IF(name = 'version', value, NULL)), 0), MAX(IF(name = 'compatible_from', value, NULL)), MAX(IF(name = 'shards', value, NULL))
+	readMetaSQL = `SELECT LEAST(COALESCE(MAX(IF(name = 'version', value, NULL)), 0), IF(MAX(` + isTimersMark + `), 2, 2147483647)),
+	MAX(IF(name = 'compatible_from', value, NULL)), MAX(IF(name = 'shards', value, NULL))
 	INTO @postrider_version, @postrider_compatible, @postrider_shards FROM postrider_meta`
 
 	// findRowsSQL builds a query for a table that has rows, except those that a migration writes.

@@ -147,8 +147,8 @@ func scanEntry(row pgx.CollectableRow) (e admin.Entry, err error) {
 }
 
 const (
-	// mayReadPartsSQL is false if the role's privileges, or the schema, are older than the table.
-	mayReadPartsSQL = `SELECT coalesce(has_table_privilege(to_regclass($1::text), 'SELECT'), false)`
+	// mayReadPartsSQL is false if the role's privileges are older than the table.
+	mayReadPartsSQL = `SELECT has_table_privilege($1::text, 'SELECT')`
 	auditRoutesSQL  = `SELECT audit_id, route, sum(cardinality(seqs))::bigint FROM {s}.audit_part WHERE audit_id BETWEEN $1 AND $2 GROUP BY audit_id, route`
 )
 

@@ -42,7 +42,7 @@ const (
 	eraseParkedSQL = `UPDATE {s}.parked AS p SET payload = '', headers = NULL, content_type = $4, expires = $5::timestamptz, error_class = '', history = '[]',
 			key = CASE WHEN $3 THEN '' ELSE p.key END, state = 'discarded', changed_at = clock_timestamp(),
 			(error, closes, due_at) = (SELECT CASE WHEN leased THEN p.error ELSE '' END, leased AND p.closes AND NOT $3, CASE WHEN leased THEN p.due_at END
-				FROM (SELECT ` + keepsLeaseSQL + ` AS leased) AS lease)
+				FROM (SELECT ` + inCallSQL + ` AS leased) AS lease)
 		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE p.shard = $6 AND p.seq = o.seq AND p.id = o.id`
 
 	// settleSucceededSQL lets the messages of left calls that have succeeded count as sent. Their shard's lease must be

@@ -23,7 +23,7 @@ var migrationFiles embed.FS
 // applications insert into, the name of the key's type, and the arguments of the functions. After a
 // reshard, that name cannot be derived from .Shards. A migration must not read or rewrite a whole
 // message table, because enqueueing would wait that long. Add each migration to dumpVersionSQL, and
-// an optional one to takenNamesSQL. Then update the packages (TestPackagedSchema).
+// its new names to takenNamesSQL. Then update the packages (TestPackagedSchema).
 //
 // The program reads two lines of comment in each file:
 //

@@ -77,7 +77,7 @@ func TestUpgradeFromTheFirstVersion(t *testing.T) {
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if status, err := pgstore.StatusWith(t.Context(), first, pool, ""); err != nil || len(status.Pending) > 0 {
+	if status, err := pgstore.StatusWith(t.Context(), first, pool, ""); !errors.Is(err, pgstore.ErrNewerSchema) {
 		t.Errorf("as the first version sees the tables: %+v, %v", status, err)
 	}
 }

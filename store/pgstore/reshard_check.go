@@ -46,7 +46,7 @@ const (
 	// takenBySplitSQL lists an application's objects with a name that the split needs. Here $2 has those of new relations.
 	takenBySplitSQL = `SELECT pg_describe_object(tableoid, oid, 0) FROM pg_class WHERE oid IN (` + parentsSQL + `)
 		UNION ALL SELECT pg_describe_object(tableoid, oid, 0) FROM pg_proc
-			WHERE pronamespace = $1::text::regnamespace AND proname IN ('forward_message', 'keep_shards') AND pronargs = 0 AND NOT ` + isAddedSQL
+			WHERE pronamespace = $1::text::regnamespace AND proname = 'forward_message' AND pronargs = 0 AND NOT (` + isForwardSQL + `)`
 
 	// copyingSlotsSQL lists the slots through which a subscription may be copying the outbox. A publisher does not
 	// know which publications they read. The relays' own publication has no state, and their slots are temporary.
@@ -124,8 +124,6 @@ func (s *split) checkVersion(ctx context.Context) error {
 		return err
 	case status.Version > status.Known:
 		return &reshard.Refusal{Why: "a later version of Postrider has migrated the tables", Next: phrase.Say("run the command with that version")}
-	case status.Version < status.Known:
-		return &reshard.Refusal{Why: "the outbox tables lack migrations", Next: phrase.Run("migrate status", "shows what is missing, and why")}
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func TestDiscardPendingWithReleasedGrants(t *testing.T) {
 
 // An operator discards pending messages, first without a relay and then under a released one.
 func TestDiscardPendingMessages(t *testing.T) {
-	eachPrevious(t, "mysql", func(d *deployment.Deployment, _, previous string) {
+	withPrevious(t, "mysql", func(d *deployment.Deployment, previous string) {
 		d.Binary = previous
 		d.Run(0, "migrate up --shards 2")
 		succeed(d.T, d.URL, "migrate", "up")

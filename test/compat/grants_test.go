@@ -15,12 +15,13 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// The owner migrates, and nobody runs the script for the roles again. Each role still does its work.
+// The owner migrates, and nobody runs the script for the roles again unless the migration asks for it.
+// Each role still does its work.
 func TestReleasedGrants(t *testing.T) {
 	eachSince(t, second, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		as := releasedRoles(t, version, db)
-		succeed(t, as("owner"), "migrate", "up")
+		migrateAsOwner(t, version, db, as)
 		finishStored(t, version, as)
 		if dialect(kind) == "mysql" {
 			writeToMySQL(t, as)
@@ -85,6 +86,17 @@ func TestReleasedGrantsAndNewFunctions(t *testing.T) {
 				}
 			}
 		}
+	}, "postgres")
+}
+
+// A roles script before 0.7.0 may have revoked the function that workers need.
+func TestTheMigrationLetsConsumersClaim(t *testing.T) {
+	only(t, seventh, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		as := releasedRoles(t, version, db)
+		column(t, connect(t, db), `REVOKE ALL ON FUNCTION postrider.inbox_claim FROM PUBLIC`)
+		succeed(t, as("owner"), "migrate", "up")
+		expectColumn(t, connect(t, as("consumer")), `SELECT cardinality(postrider.inbox_claim('new', ARRAY[gen_random_uuid()]))`, "1")
 	}, "postgres")
 }
 

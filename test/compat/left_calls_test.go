@@ -6,12 +6,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -21,13 +25,63 @@ import (
 )
 
 // A worker of 0.6.0 has stopped and left two calls behind, of which one has committed. Their messages are
-// parked for a century, so they return only if this version recognizes the marker.
+// parked for a century, so they return only if the migration makes them due.
 // testdata/make/27ac0fd6.go describes them.
 func TestReleasedLeftCalls(t *testing.T) {
 	only(t, sixth, func(t *testing.T, version, kind string) {
 		finishJobs(t, version, kind, []string{"committed 1 0"}, []string{
 			"committed 1 0", "committed 2 1", "committed 3 2", "unfinished 1 0", "unfinished 2 1", "unfinished 3 2",
 		})
+	}, allDialects...)
+}
+
+// The rows of 0.7.0 include leased calls. Some others get the text of 0.6.0, and only one of them may change.
+// The migration waits for no other row.
+func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
+	only(t, seventh, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		handle := connect(t, db)
+		tables, due, later, atOnce := "postrider_", "due", "9000000000000000", "0"
+		join := "INSERT INTO postrider_member (owner, routes, joined, expires) VALUES ('alive', '[]', 0, " + later + ")"
+		if kind == "postgres" {
+			tables, due, later, atOnce = "postrider.", "due_at", "'2200-01-01'", "'-infinity'"
+			join = "INSERT INTO postrider.member (owner, routes, expires) VALUES ('alive', '{}', " + later + ")"
+		}
+		parked := tables + "parked"
+		column(t, handle, join)
+		column(t, handle, "UPDATE "+parked+" SET "+due+" = "+later+" WHERE state = 'pending'")
+		mark := func(relay, state, set string) (row string) {
+			row = column(t, handle, "SELECT arrival FROM "+parked+" WHERE route <> 'jobs' AND state = '"+state+"' AND error NOT LIKE 'its %'")[0]
+			text := fmt.Sprintf("%s%q stopped, in the call that began with message %s", stored.UnleasedCall, relay, uuid.Nil)
+			column(t, handle, "UPDATE "+parked+" SET error = '"+text+"'"+set+" WHERE arrival = "+row)
+			return row
+		}
+		pending := ", state = 'pending', " + due + " = " + later
+		mark("gone", "failed", "")
+		mark("gone", "discarded", "")
+		mark("alive", "scheduled", pending)
+		left := mark("gone", "scheduled", pending)
+
+		others, itself := "SELECT * FROM "+parked+" WHERE arrival <> "+left, "SELECT state, attempts, error, closes FROM "+parked+" WHERE arrival = "+left
+		othersBefore, itselfBefore := column(t, handle, others), column(t, handle, itself)
+		if !slices.ContainsFunc(othersBefore, func(row string) bool { return strings.Contains(row, stored.LeftCall) }) {
+			t.Fatal("there is no leased call")
+		}
+		if kind != "sqlite" { // a relay of another route is in the middle of a transaction
+			tx, err := handle.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer tx.Rollback()
+			for _, table := range []string{tables + "cursor", parked} {
+				if _, err := tx.ExecContext(t.Context(), "SELECT 1 FROM "+table+" WHERE route = 'jobs' FOR UPDATE"); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		succeed(t, db, "migrate", "up", "--timeout", "30s")
+		expectColumn(t, handle, others, othersBefore...)
+		expectColumn(t, handle, itself+" AND "+due+" = "+atOnce, itselfBefore...)
 	}, allDialects...)
 }
 

@@ -25,13 +25,12 @@ func TestStatusAdvisesHowToUpgradeReleasedTriggers(t *testing.T) {
 		db := released(t, version, kind)
 		as, handle := releasedRoles(t, version, db), connect(t, db)
 		repairRestoredCapture(t, db, as)
-		printed(t, as("viewer"), `NOTE: 2 tables have an outdated trigger: public.invoices, public.products\n(.*\n){1,5}.*postrider migrate up `)
+		succeed(t, as("owner"), "migrate", "up")
+		printed(t, as("viewer"), `NOTE: 2 tables have an outdated trigger: public.invoices, public.products\n`)
 		if out := succeed(t, as("viewer"), "status", "--json"); strings.Contains(out, `"problem":`) {
 			t.Errorf("status reports a fault:\n%s", out)
 		}
 		succeed(t, as("writer"), "backfill", "products", "--dry-run")
-
-		succeed(t, as("owner"), "migrate", "up")
 		writer := column(t, connect(t, as("writer")), `SELECT current_user`)[0]
 		upgrade := printed(t, as("viewer"), `SELECT .*capture_upgrade.*`+writer+`.*`)
 		if out := doctorSays(t, as("relay")); !strings.Contains(out, "capture_upgrade()") {
@@ -48,6 +47,7 @@ func TestStatusAdvisesHowToUpgradeReleasedTriggers(t *testing.T) {
 func TestReleasedCaptureWithoutItsSequenceIsAFault(t *testing.T) {
 	only(t, fifth, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
+		succeed(t, releasedRoles(t, version, db)("owner"), "migrate", "up") // which may not upgrade the trigger
 		handle := connect(t, db)
 		column(t, handle, "DROP SEQUENCE "+column(t, handle, `SELECT relname FROM pg_class WHERE relname ~ '^postrider_capture_.*_last$'`)[0])
 		printed(t, db, `ERROR: .*captured table public.products has lost the sequence`)

@@ -26,6 +26,7 @@ func TestRollingUpgradeAndRollbackWithAParkedBacklog(t *testing.T) {
 	relay := f.Start(f.flags)
 	f.followers = f.parkBacklog()
 	f.sendQuiet()
+	succeed(t, f.URL, "migrate", "up")
 
 	// The killed relay cannot recall what it has parked. Both the release and the last relay inherit those rows.
 	for _, handover := range []struct {

@@ -12,20 +12,9 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// eachPrevious runs a test with the binary of each release since bc988bd0, on each database. Below the
-// full size it runs only the latest release, on the sample's dialect.
-func eachPrevious(t *testing.T, sample string, test func(d *deployment.Deployment, version, binary string)) {
-	t.Parallel()
-	previous := []string{latest}
-	if testsize.Full() {
-		previous = since(third, sample)
-	}
-	for _, version := range previous {
-		t.Run(version, func(t *testing.T) {
-			binary := programs.Released(t, version)
-			sampleDeployments(t, []string{sample}, func(d *deployment.Deployment) { test(d, version, binary) })
-		})
-	}
+// withPrevious runs a test with the binary of the latest release. See sampleDeployments.
+func withPrevious(t *testing.T, sample string, test func(d *deployment.Deployment, previous string)) {
+	sampleDeployments(t, []string{sample}, func(d *deployment.Deployment) { test(d, programs.Released(d.T, latest)) })
 }
 
 // sampleDeployments is deployment.Each at the full size. Below it, the test runs only on these dialects.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -31,7 +32,7 @@ func TestReleasedReshardedOutbox(t *testing.T) {
 	sampleSince(t, seventh, func(t *testing.T, version, kind string) {
 		db := released(t, version+resharded, kind)
 		as, handle := releasedRoles(t, version, db), connect(t, db)
-		migrateKeepingEveryRow(t, db, kind)
+		migrateKeepingEveryRow(t, version, db)
 		expectColumn(t, handle, `SELECT count(DISTINCT shard), count(*) FROM postrider.parked WHERE route = 'orders'`, "6 49")
 
 		wantOrders, wantAudit := map[string][]int{"last": {1}}, map[string][]int{"last": {1}}
@@ -76,6 +77,34 @@ func TestReleasedReshardedOutbox(t *testing.T) {
 		if suppliers, shipments := len(tables.Messages("suppliers")), len(tables.Messages("shipments")); suppliers != 3 || shipments != 3 {
 			t.Errorf("%d messages of suppliers and %d of shipments came, want 3 of each", suppliers, shipments)
 		}
+	}, "postgres")
+}
+
+// The released split has left a trigger that pins the number of shards.
+func TestReleasedReshardedOutboxIsSplitAgain(t *testing.T) {
+	sampleSince(t, seventh, func(t *testing.T, version, kind string) {
+		db := released(t, version+resharded, kind)
+		as, handle := releasedRoles(t, version, db), connect(t, db)
+		succeed(t, as("owner"), "migrate", "up")
+		expectHealthyTables := func() {
+			t.Helper()
+			if out := doctorSays(t, as("relay")); !strings.Contains(out, "the outbox tables are up to date") || strings.Contains(out, "keep_shards") {
+				t.Errorf("doctor says:\n%s", out)
+			}
+		}
+		expectHealthyTables()
+		const shardsSQL, messagesSQL = `SELECT value FROM postrider.meta WHERE name = 'shards'`, `SELECT route, id, state FROM postrider.messages`
+		shards, err := strconv.Atoi(column(t, handle, shardsSQL)[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		more, messages := strconv.Itoa(2*shards), column(t, handle, messagesSQL)
+
+		succeed(t, db, "reshard", "--shards", more, "--yes")
+		expectColumn(t, handle, shardsSQL, more)
+		expectColumn(t, handle, messagesSQL, messages...)
+		expectColumn(t, handle, `SELECT proname FROM pg_proc WHERE proname = 'keep_shards'`)
+		expectHealthyTables()
 	}, "postgres")
 }
 

@@ -17,13 +17,13 @@ import (
 
 // Two relays with the released grants are upgraded, get a new topic, and go back to the old binary.
 func TestRollingUpgradeAndNewTopic(t *testing.T) {
-	eachPrevious(t, "postgres", func(d *deployment.Deployment, version, previous string) {
+	withPrevious(t, "postgres", func(d *deployment.Deployment, previous string) {
 		d.Binary = previous
 		d.Run(0, "migrate up --shards 2")
 		db := d.URL
 		as := func(string) string { return db }
 		if !strings.HasPrefix(db, "sqlite:") {
-			as = releasedRoles(d.T, version, db)
+			as = releasedRoles(d.T, latest, db)
 		}
 		var relays [2]*programs.Process
 		var withSMS atomic.Bool

@@ -26,17 +26,11 @@ func TestSlowWebhookDelaysOnlyItsKeyInADeploy(t *testing.T) {
 // A released successor cannot read the result of a request that was left behind, so it may send it once more.
 func TestSlowWebhooksKeepTheirOrderInARollback(t *testing.T) {
 	testsize.Soak(t)
-	t.Parallel()
-	for _, version := range since(fifth, "postgres") {
-		t.Run(version, func(t *testing.T) {
-			previous := programs.Released(t, version)
-			deployment.Each(t, func(d *deployment.Deployment) {
-				if repeats := deployDuringSlowWebhooks(d, previous); repeats > len(slowKeys) {
-					d.T.Errorf("%d repeats of %d slow requests", repeats, len(slowKeys))
-				}
-			})
-		})
-	}
+	deployment.Each(t, func(d *deployment.Deployment) {
+		if repeats := deployDuringSlowWebhooks(d, programs.Released(d.T, latest)); repeats > len(slowKeys) {
+			d.T.Errorf("%d repeats of %d slow requests", repeats, len(slowKeys))
+		}
+	})
 }
 
 // slowKeys has a key for each of two shards.

@@ -57,7 +57,7 @@ func arrived(t *testing.T, b *membroker.Broker) (all []label) {
 func TestStoredMessagesAreFinished(t *testing.T) {
 	eachDump(t, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
-		migrateKeepingEveryRow(t, db, kind)
+		migrateKeepingEveryRow(t, version, db)
 		sentWithGrants := version != first && (kind == "postgres" || kind == string(mysqltest.MariaDB))
 		if sentWithGrants && !testsize.Full() {
 			return // TestReleasedGrants does the rest

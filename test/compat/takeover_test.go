@@ -44,7 +44,7 @@ func TestTakeoverInTheMiddleOfABacklog(t *testing.T) {
 		"interleaved": {"postgres", interleaved(650), 1300, (*programs.Process).Stop},
 	} {
 		t.Run(name, func(t *testing.T) {
-			eachPrevious(t, c.sample, func(d *deployment.Deployment, _, previous string) {
+			withPrevious(t, c.sample, func(d *deployment.Deployment, previous string) {
 				d.Run(0, "migrate up --shards 2")
 				neighbour := d.SlowNeighbour()
 				d.Commit(c.msgs)

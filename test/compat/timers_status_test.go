@@ -44,21 +44,11 @@ func scheduleOverdueTimer(t *testing.T, db string) {
 	}
 }
 
-// If the binary fires timers, no relay runs at first.
-func TestOverdueTimersAreReportedWhileOnlyAReleasedRelayRuns(t *testing.T) {
-	eachPrevious(t, "postgres", func(d *deployment.Deployment, version, binary string) {
+func TestOverdueTimersAreReportedWhileNoRelayRuns(t *testing.T) {
+	sampleDeployments(t, []string{"postgres"}, func(d *deployment.Deployment) {
 		d.Run(0, "migrate up --shards 2")
-		config := d.Config("shop: orders")
-		cause := "no relay has run yet"
-		if !isSince(version, fifth) {
-			cause = "No running relay or worker fires timers"
-			d.Binary = binary
-			d.Start(config)
-			d.Binary = programs.Postrider
-			d.Await("the relay has reported", func() bool { return d.Status().Routes[0].Traffic != nil })
-		}
 		scheduleOverdueTimer(d.T, d.URL)
-		d.Run(1, "status --check", "1 timer waiting", "1 timer is overdue by 1h", cause)
+		d.Run(1, "status --check", "1 timer waiting", "1 timer is overdue by 1h", "no relay has run yet")
 		d.Run(1, "status --check --once")
 		d.Run(0, "status --check --once --max-age 2h")
 
@@ -66,7 +56,7 @@ func TestOverdueTimersAreReportedWhileOnlyAReleasedRelayRuns(t *testing.T) {
 		d.Run(0, "status --metrics-file "+file)
 		expectLines(d.T, file, `postrider_problems{kind="timers_overdue",level="error",route=""} 1`, "postrider_waiting_timers 1", "postrider_store_up 1")
 
-		d.Start(config)
+		d.Start(d.Config("shop: orders"))
 		d.Await("the timer has fired", func() bool { return d.Status().Timers.Waiting == 0 })
 		if status := d.Run(0, "status"); strings.Contains(status, "timer waiting") || strings.Contains(status, "timers waiting") {
 			d.T.Errorf("status mentions timers:\n%s", status)

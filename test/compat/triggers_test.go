@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -72,11 +71,8 @@ func TestReleasedCaptureIsUpgraded(t *testing.T) {
 				expectColumn(t, admin, payloadsSQL+`topic = 'products' AND key = '39'`,
 					`{"id":39,"name":"before"} {"id":39,"name":"during"} {"id":39,"name":"after"}`)
 
-				// A released program works on the result. Only the full size builds the one that made the trigger.
+				// The latest release works on the result.
 				previous := programs.Released(t, latest)
-				if testsize.Full() {
-					previous = programs.Released(t, version)
-				}
 				column(t, application, `UPDATE products SET title = 'later' WHERE id = 39`)
 				for command, says := range map[string]string{"status": "is captured to topic products", "backfill products --dry-run": "resumes after 15 rows"} {
 					code, stdout, stderr := programs.Run(t, programs.Environment(t, "POSTRIDER_DB="+as("writer")), previous, strings.Fields(command)...)
@@ -132,14 +128,6 @@ func TestADumpThatTheReleasedProgramCompletedIsUpgraded(t *testing.T) {
 		succeed(t, db, "migrate", "up")
 		column(t, connect(t, db), `UPDATE postrider.meta SET value = '13' WHERE name = 'version'`)
 		expectOutput(t, db, "migrate up", "applied 0014_triggers")
-	}, "postgres")
-}
-
-// Only the last migration is missing, so timers and capture work.
-func TestWhatTheTablesOfTheFifthReleaseLack(t *testing.T) {
-	only(t, fifth, func(t *testing.T, version, kind string) {
-		const says = "captured and adopted tables keep their older triggers"
-		expectOutput(t, released(t, version, kind), "relay --route new --to stdout: --once", says)
 	}, "postgres")
 }
 

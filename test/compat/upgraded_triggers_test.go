@@ -30,11 +30,11 @@ func TestTriggersThatAReleaseHasUpgradedOrMade(t *testing.T) {
 			for _, table := range []string{"shipments", "invoices"} {
 				column(t, application, `INSERT INTO `+table+` VALUES (`+id+`, 'a', '', '`+id+`')`)
 			}
-			expectHealthyTriggers(t, as("viewer"))
 		}
 		write("51")
 		succeed(t, as("owner"), "migrate", "up")
 		write("52")
+		expectHealthyTriggers(t, as("viewer"))
 		column(t, application, `UPDATE suppliers SET name = 'changed' WHERE id = 1`)
 		column(t, application, `UPDATE suppliers SET cost = 1 WHERE id = 2`) // the column is not captured
 		column(t, application, `DELETE FROM suppliers WHERE id = 2`)

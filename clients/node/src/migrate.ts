@@ -55,16 +55,7 @@ async function migrateMysql(db: Mysql2, script: string[]): Promise<void> {
       const rows = await driver.run(sql);
       for (const { action, text } of Array.isArray(rows) ? (rows as { action: string; text: string }[]) : []) {
         if (action === 'fail') throw new Error(`postrider: ${text}`);
-        if (action === 'warn') {
-          process.emitWarning(`postrider: ${text}`);
-          continue;
-        }
-        try {
-          await runWhenUnlocked(driver, text);
-        } catch (error) {
-          if (action !== 'try' || errorCode(error) !== codes.tableDenied) throw error;
-          await driver.run('SET @postrider_denied = 1');
-        }
+        await runWhenUnlocked(driver, text);
       }
     }
   } finally {
@@ -74,11 +65,17 @@ async function migrateMysql(db: Mysql2, script: string[]): Promise<void> {
   }
 }
 
+const deniedFix =
+  "Migrate as the tables' owner. If its role is older than the table, " +
+  'first run the script of "postrider migrate print --roles" as an administrator';
+
 async function runWhenUnlocked(driver: MysqlDriver, sql: string): Promise<unknown> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await driver.run(sql);
     } catch (error) {
+      if (errorCode(error) === codes.tableDenied)
+        throw new Error(`postrider: ${(error as Error).message}. ${deniedFix}`, { cause: error });
       if (errorCode(error) !== codes.lockTimeout || attempt === 30) throw error;
       await sleep(2000);
     }

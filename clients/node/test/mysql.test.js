@@ -173,7 +173,7 @@ describe('what cannot work', () => {
   });
 });
 
-test('migrate skips timers for a user who may not create their table', async (t) => {
+test('migrate names the step for a user who may not create the table of timers', async (t) => {
   const name = `old_${randomUUID().slice(0, 8)}`;
   const server = pooled(given.admin);
   await server.db.query(`CREATE DATABASE ${name}`);
@@ -188,9 +188,7 @@ test('migrate skips timers for a user who may not create their table', async (t)
   for (const sql of ['DROP TABLE postrider_timer', "UPDATE postrider_meta SET value = 2 WHERE name = 'version'",
     `CREATE USER ${name}`, `GRANT SELECT ON * TO ${name}`, `GRANT ALL ON postrider_meta TO ${name}`]) await admin.db.query(sql);
 
-  const warn = t.mock.method(process, 'emitWarning', () => {});
-  await migrate(old.db);
-  assert.match(warn.mock.calls[0].arguments[0], /timers are unavailable/);
+  await assert.rejects(migrate(old.db), /postrider_timer.*migrate print --roles/);
   const scheduleAs = (d) => d.transaction((tx) => schedule(tx, { topic: 'a', key: 'k', payload: '', notBefore: new Date() }));
   for (const d of [old, admin]) await assert.rejects(scheduleAs(d), /migrate print --roles/);
   await migrate(admin.db);

@@ -16,9 +16,9 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// ErrDenied means that the role lacks a privilege on the table, or that no migration has created it.
+// ErrDenied means that the role lacks a privilege on the table.
 // Everything except timers still works.
-var ErrDenied = errors.New("this role has no privileges on the table of timers, or no migration has created it")
+var ErrDenied = errors.New("this role has no privileges on the table of timers")
 
 // Name identifies a timer. Its fields are the primary key, in that order, and compare bytewise.
 type Name struct {

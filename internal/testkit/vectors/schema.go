@@ -21,8 +21,7 @@ var Placeholder = regexp.MustCompile(`[?%]|[^:\w]:\w|\$[0-9{]|\{\{`)
 // package replaces __SCHEMA_HEX__ with the schema's name in hex, and __SHARDS__ with a number or 0.
 //
 // For PostgreSQL, Migrate and Inbox are the lines of one statement. For MySQL they are statements,
-// whose result rows are ("run", SQL), ("try", SQL), ("warn", text) or ("fail", error). If the server denies the
-// SQL of "try", the package sets @postrider_denied to 1. Cleanup follows the statements, also after an error.
+// whose result rows are ("run", SQL) or ("fail", error). Cleanup follows the statements, also after an error.
 //
 // For SQLite, Steps replaces Migrate. It has the lines of each migration's script, and Inbox those of one script.
 type Schema struct {

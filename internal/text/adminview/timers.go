@@ -11,7 +11,7 @@ import (
 )
 
 // GrantTimers is the next step after timers.ErrDenied.
-const GrantTimers = "have the owner run 'postrider migrate up' and follow any warning that it prints, then run the script of 'postrider migrate print --roles', and connect as an operator"
+const GrantTimers = "have an administrator run the script of 'postrider migrate print --roles', and connect as an operator"
 
 // Kind says how pages and commands treat messages, or timers.
 type Kind struct {

@@ -72,6 +72,10 @@ func (c *backfillCommand) run(ctx context.Context, o *office) error {
 	if !ok {
 		return advice.Usage(errors.New("capture and backfill work only on PostgreSQL"), "enqueue the rows from your application, or with: "+o.config.Command("send"))
 	}
+	status, err := o.store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	if err != nil {
+		return err
+	}
 	progress := &backfillProgress{p: o.p, line: o.p.progress()}
 	defer progress.line.clear()
 	table, err := backfill.Open(ctx, db.Pool, db.Schema.Name(), c.Table, progress.waiting)
@@ -80,10 +84,6 @@ func (c *backfillCommand) run(ctx context.Context, o *office) error {
 	}
 	if table.Denied != nil && !c.DryRun {
 		return table.Denied
-	}
-	status, err := o.store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
-	if err != nil {
-		return err
 	}
 	result := backfillResult{DryRun: c.DryRun, Table: table.Name, Topic: cmp.Or(c.Topic, table.Topic)}
 	if result.Audience, err = backfill.FindAudience(status.Routes, o.config.Routes, table.Topic, result.Topic); err != nil {

@@ -126,7 +126,7 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	onlyTimers := f.Only(admin.Timer)
 	erasesTimers := len(f.States) == 0 || onlyTimers
 	result.timers, err = erasure.FindTimers(ctx, o.store, layout, f)
-	if errors.Is(err, timers.ErrDenied) && (!erasesTimers || lacksTimers(ctx, o)) {
+	if errors.Is(err, timers.ErrDenied) && !erasesTimers {
 		result.timers, err = &erasure.Timers{}, nil
 	}
 	if err != nil {
@@ -163,15 +163,6 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 		err = e.planVacuum(ctx, file, result)
 	}
 	return plan, err
-}
-
-// lacksTimers reports whether the migration for timers is known to be missing or left out, so that none can exist.
-func lacksTimers(ctx context.Context, o *office) bool {
-	const timersOnPostgres = 12 // the migration's number
-	tables, err := o.db.Status(ctx)
-	isOfTimers := func(name string) bool { return strings.HasSuffix(name, "_timers") }
-	isLeftOut := len(tables.Taken) > 0 && tables.Version < timersOnPostgres
-	return err == nil && (isLeftOut || slices.ContainsFunc(slices.Concat(tables.Missing, tables.Skipped), isOfTimers))
 }
 
 // planVacuum decides whether the file is vacuumed. Other tables must keep their rowids, because the

@@ -189,7 +189,7 @@ func storedLine(s *admin.Status) string {
 func timerLines(s *admin.Status) []string {
 	switch {
 	case s.Timers.Denied:
-		return []string{"timers: not checked, because this role may not read them, or no migration has created their table"}
+		return []string{"timers: not checked, because this role may not read them"}
 	case !s.Knows(admin.FigureTimers):
 		return []string{"timers: unknown"}
 	case s.Timers.Waiting > 0:

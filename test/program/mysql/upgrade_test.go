@@ -19,7 +19,7 @@ func TestUpgradeSaysWhoCanGrantTimers(t *testing.T) {
 		s.exec("CREATE USER " + user + " IDENTIFIED BY '" + password + "'; GRANT SELECT ON " + s.root.DBName + ".* TO " + user +
 			"; GRANT ALL ON postrider_meta TO " + user + "; GRANT ALL ON postrider_outbox TO " + user)
 		deployer := s.at(s.as(user + ":" + password))
-		deployer.run(0, "migrate up", "timers are unavailable", "as an administrator", "up to date, except for timers")
+		deployer.run(1, "migrate up", "nothing was changed", "migrate print --roles --shards 1", "as an administrator")
 
 		s.exec("GRANT ALL ON " + s.root.DBName + ".* TO " + user)
 		deployer.run(0, "migrate up", "applied 0003_timers", "migrate print --roles")

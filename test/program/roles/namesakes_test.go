@@ -66,7 +66,7 @@ func (r *rig) execAs(role, sql string) {
 	r.exec(r.admin, `BEGIN; SET LOCAL ROLE `+role+`; SET LOCAL search_path = `+r.opts.Schema.Name()+`; `+sql+`; COMMIT`)
 }
 
-// With a name that 0.4.0 has too, the migration may fail. With any other it succeeds.
+// With a name that is newer than 0.4.0, the migration succeeds or says how to go on.
 func TestNoScriptChangesANamesakeThatCameFirst(t *testing.T) {
 	r := newRig(t, pgstore.Options{Shards: 2, RestoreFunctions: true, Logger: slog.New(slog.DiscardHandler)})
 	all, app := namesakes(r), r.application()
@@ -93,14 +93,15 @@ func TestNoScriptChangesANamesakeThatCameFirst(t *testing.T) {
 			for range 2 {
 				_, migrating := pgstore.Migrate(t.Context(), r.admin, r.opts)
 				_, granting := r.admin.Exec(t.Context(), script, pgx.QueryExecModeSimpleProtocol)
-				if !isOld && (migrating != nil || granting != nil) {
+				isRefused := migrating != nil && strings.Contains(migrating.Error(), "a schema of its own")
+				if !isOld && !isRefused && (migrating != nil || granting != nil) {
 					t.Errorf("the migration: %v; the roles script: %v", migrating, granting)
 				}
 			}
 			if _, after := r.owned(ids); after != before {
 				t.Errorf("the application had\n%s\nand now has\n%s", before, after)
 			}
-			if status, err := pgstore.CheckSchema(t.Context(), r.admin, ""); err == nil && status.Version == status.Known {
+			if _, err := pgstore.CheckSchema(t.Context(), r.admin, ""); err == nil {
 				r.exec(r.admin, `SELECT postrider.schedule('t', '{}', 'k', not_before => now()), postrider.scheduled(), postrider.cancel('t', 'k')`)
 			}
 		})
@@ -144,19 +145,17 @@ func TestAMigrationThatFailsForANameSaysWhatToDo(t *testing.T) {
 	}
 }
 
-func TestASchemaOnlyDumpWithNamesakesIsCompleted(t *testing.T) {
-	r := newRig(t, pgstore.Options{})
-	r.exec(r.admin, `CREATE SCHEMA shop; CREATE TABLE shop.timer AS SELECT 1 AS id; CREATE FUNCTION shop.capture_list() RETURNS int RETURN 1`)
-	r.opts = pgstore.Options{Schema: "shop", Logger: slog.New(slog.DiscardHandler)}
-	if _, err := pgstore.Migrate(t.Context(), r.admin, r.opts); err != nil {
-		t.Fatal(err)
+func TestASchemaOnlyDumpWithNamesakesIsCompletedAfterTheirRenaming(t *testing.T) {
+	r, app := sharedSchema(t, true, `CREATE TABLE timer AS SELECT 1 AS id; CREATE FUNCTION capture_list() RETURNS int RETURN 1`)
+	r.exec(r.admin, `TRUNCATE postrider.meta`)
+	if _, err := pgstore.Migrate(t.Context(), r.admin, r.opts); err == nil || !strings.Contains(err.Error(), "function postrider.capture_list(), table postrider.timer") {
+		t.Errorf("got %v", err)
 	}
-	r.exec(r.admin, `TRUNCATE shop.meta`)
-	r.script(r.admin)
+	r.execAs(app, `ALTER TABLE timer RENAME TO egg_timer; ALTER FUNCTION capture_list RENAME TO egg_list`)
 	if _, err := pgstore.Migrate(t.Context(), r.admin, r.opts); err != nil {
 		t.Error(err)
 	}
-	if status, err := pgstore.CheckSchema(t.Context(), r.admin, "shop"); err != nil || status.Version != 11 {
-		t.Errorf("got %+v, %v", status, err)
+	if _, err := pgstore.CheckSchema(t.Context(), r.admin, ""); err != nil {
+		t.Error(err)
 	}
 }

@@ -1,7 +1,6 @@
 """Creates and upgrades the tables. schema.json is generated from the Go source."""
 
 import json
-import logging
 from contextlib import suppress
 from importlib.resources import files
 
@@ -13,6 +12,10 @@ _READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
 
 _MAX_SHARDS = 64
 _LOCK_RETRIES = 30
+_DENIED = (
+    "this user may not change a table of the outbox: migrate as their owner. If its role is older than the table, "
+    "first run the script of `postrider migrate print --roles` as an administrator"
+)
 
 
 class Migration:
@@ -48,12 +51,7 @@ class Migration:
                     action, text = (value if isinstance(value, str) else value.decode() for value in row)
                     if action == "fail":
                         raise RuntimeError(text)
-                    if action == "warn":
-                        logging.getLogger("postrider").warning(text)
-                    elif action == "try":
-                        _run_unless_denied(text, execute)
-                    else:
-                        _run_when_unlocked(text, execute)
+                    _run_when_unlocked(text, execute)
         except Exception:
             with suppress(Exception):
                 self.clean_up(execute)
@@ -65,21 +63,14 @@ class Migration:
             execute(sql, ())
 
 
-def _run_unless_denied(sql: str, execute: _mysql.Execute) -> None:
-    try:
-        _run_when_unlocked(sql, execute)
-    except Exception as error:
-        if _mysql.code(error) not in _mysql.DENIED:
-            raise
-        execute("SET @postrider_denied = 1", ())
-
-
 def _run_when_unlocked(sql: str, execute: _mysql.Execute) -> None:
     for retries_left in reversed(range(_LOCK_RETRIES)):
         try:
             execute(sql.replace("%", "%%"), ())
             return
         except Exception as error:
+            if _mysql.code(error) in _mysql.DENIED:
+                raise RuntimeError(_DENIED) from error
             if _mysql.code(error) != _mysql.LOCK_TIMEOUT or not retries_left:
                 raise
         execute("DO SLEEP(2)", ())  # unlike time.sleep, this does not block an event loop

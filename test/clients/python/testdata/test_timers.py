@@ -198,7 +198,7 @@ class OldSchema(DriverChecks):
 class OldGrants(unittest.TestCase):
     if MYSQL:
 
-        def test_migrate_skips_timers_until_a_user_may_create_them(self):
+        def test_migrate_refuses_until_a_user_may_create_timers(self):
             name, url = "old_" + uuid4().hex[:8], urlsplit(URLS["admin"])
             admin(f"CREATE DATABASE {name}")
             self.addCleanup(admin, f"DROP DATABASE {name}")
@@ -217,9 +217,8 @@ class OldGrants(unittest.TestCase):
             admin(f"CREATE USER {name}")
             admin(f"GRANT SELECT ON {name}.* TO {name}")
             admin(f"GRANT ALL ON {name}.postrider_meta TO {name}")
-            with self.assertLogs("postrider", "WARNING") as logs:
+            with self.assertRaisesRegex(RuntimeError, "may not change a table.*migrate print --roles"):
                 call("old_owner", postrider.migrate)
-            self.assertIn("timers are unavailable", logs.output[0])
             call("new_admin", postrider.migrate)
             call("new_admin", postrider.schedule, timer())
 
