@@ -63,7 +63,7 @@ func TestReshardLeavesTheSchemaOfANewOutbox(t *testing.T) {
 	wantPlaced(t, pool, schema, 18, 400)
 
 	const definitionsSQL = `SELECT string_agg(line, E'\n' ORDER BY line) FROM (
-		SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = (SELECT oid FROM pg_namespace WHERE nspname = $1) AND proname NOT IN ('forward_message', 'keep_shards')
+		SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = (SELECT oid FROM pg_namespace WHERE nspname = $1) AND proname <> 'forward_message'
 		UNION ALL SELECT concat(relname, reloptions, pg_get_viewdef(oid), pg_get_indexdef(oid)) FROM pg_class WHERE relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = $1)
 		UNION ALL SELECT concat(table_name, column_name, column_default) FROM information_schema.columns WHERE table_schema = $1) AS lines (line)`
 	fresh := migrated(t, pgstore.Options{Schema: schema, Shards: 18})
