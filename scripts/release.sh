@@ -55,7 +55,7 @@ check_versions() {
 	expect deploy/kubernetes/postrider.yaml 's/^ *image: ".*\/postrider:v(.*)"$/\1/p'
 	expect clients/node/package.json 's/^  "version": "(.*)",$/\1/p'
 	expect clients/node/package-lock.json '/"node_modules\//q; s/^ *"version": "(.*)",$/\1/p'
-	expect clients/python/pyproject.toml 's/^version = "(.*)"$/\1/p'
+	expect clients/python/src/postrider/_version.py 's/^__version__ = "(.*)"$/\1/p'
 }
 
 check_changelog() {

@@ -13,7 +13,7 @@ import (
 
 var versionFiles = []string{
 	"program/internal/version/version.go", "deploy/helm/postrider/Chart.yaml", "deploy/kubernetes/postrider.yaml",
-	"clients/node/package.json", "clients/node/package-lock.json", "clients/python/pyproject.toml",
+	"clients/node/package.json", "clients/node/package-lock.json", "clients/python/src/postrider/_version.py",
 }
 
 // releaseFixture is a repository that is ready for a release. It has this tree's script and files with versions.

@@ -19,6 +19,7 @@ function write(file, text) {
 const { diagnostics } = ts.createProgram(config.fileNames, config.options).emit(undefined, write);
 const schema = JSON.parse(ts.sys.readFile('schema.json'));
 write('dist/esm/schema.js', ['postgresql', 'mysql'].map((name) => `export const ${name} = ${JSON.stringify(schema[name])};\n`).join(''));
+write('dist/esm/version.js', `export const version = '${JSON.parse(ts.sys.readFile('package.json')).version}';\n`);
 ts.sys.writeFile('dist/cjs/package.json', '{ "type": "commonjs" }\n');
 const errors = [...config.errors, ...diagnostics];
 process.stderr.write(ts.formatDiagnostics(errors, ts.createCompilerHost(config.options)));

@@ -3,6 +3,7 @@
 import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { version } from './version.js';
 
 const executable = process.platform === 'win32' ? 'postrider.exe' : 'postrider';
 
@@ -12,6 +13,11 @@ const platform = `${process.platform}-${process.arch}`;
 const scope = '@postrider';
 const binaryPrefix = 'binary-';
 const binaryPackage = binaryPrefix + platform;
+
+/** Says how to get the binary of this release. It names a file, because the name on npm is not ours. */
+export const installAdvice =
+  `run \`npm install ./vendor/postrider-${version}-${platform}.tgz\`, which includes the binary of the same release, ` +
+  'and pass no other in the `binary` option (docs/guide/install.md)';
 
 /**
  * Returns the absolute path of the binary that `work` runs by default, and throws if there is none.

@@ -53,10 +53,10 @@ export interface Attempt {
   enqueuedAt: Date;
 }
 
-/** A message on its way to a handler. Older binaries do not report the attempt. */
+/** A message on its way to a handler. */
 export interface Incoming {
   message: Message;
-  attempt?: Attempt;
+  attempt: Attempt;
 }
 
 /** A message on its way to or from SQL. The payload is in base64, and the headers are JSON. */

@@ -11,11 +11,8 @@ export interface Subscription<Tx> extends Options {
   name: string;
   /** Topics, or patterns such as "orders.*". */
   topics: readonly string[];
-  /**
-   * Makes its changes with `tx`. Once `signal` is aborted they cannot commit, so it should return.
-   * With a binary before 0.5, the context has only `signal`.
-   */
-  handler: (tx: Tx, message: Message, context: { signal: AbortSignal } & Partial<Attempt>) => PromiseLike<unknown>;
+  /** Makes its changes with `tx`. Once `signal` is aborted they cannot commit, so it should return. */
+  handler: (tx: Tx, message: Message, context: { signal: AbortSignal } & Attempt) => PromiseLike<unknown>;
 }
 
 export type AnyHandler<Tx> = Handler<Tx> | (Subscription<Tx> & HandlerOptions);

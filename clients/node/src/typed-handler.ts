@@ -125,7 +125,7 @@ export class TypedRunner implements Runner {
         key,
         type,
         headers,
-        ...(attempt as Attempt),
+        ...attempt,
         get signal(): AbortSignal {
           return source.signal;
         },

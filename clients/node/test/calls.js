@@ -2,9 +2,13 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { cancel, enqueue, enqueued, lockKeys, once, schedule } from 'postrider';
+
+/** The first line of a binary of this release. */
+export const hello = { type: 'hello', version: createRequire(import.meta.url)('postrider/package.json').version };
 
 export const never = { topic: 'never', payload: {} };
 export const refused = { code: 'POSTRIDER_NO_TRANSACTION' };

@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import pg from 'pg';
 import { migrate, transaction, work } from 'postrider';
-import { endPool, until } from './calls.js';
+import { endPool, hello, until } from './calls.js';
 
 const databaseUrl = process.env.DATABASE_URL;
 const pool = new pg.Pool({ connectionString: databaseUrl });
@@ -30,7 +30,7 @@ async function start(t, options) {
   const lines = on(createInterface({ input: socket }), 'line');
   const next = async () => JSON.parse((await lines.next()).value[0]);
   const send = (line) => socket.write(`${JSON.stringify(line)}\n`);
-  send({ type: 'hello', protocol: 1, features: ['prefetch', 'progress'] });
+  send(hello);
   const first = await next();
   send({ type: 'ready' });
   const worker = await starting;
@@ -42,7 +42,7 @@ async function start(t, options) {
   });
   function deliver(call, waitMs, { until = Date.now() + hour, id = randomUUID() } = {}) {
     const prefetched = waitMs === undefined ? undefined : { concurrency: 2, wait_ms: waitMs, until_ms: until };
-    send({ type: 'deliver', call, prefetched, message: { id, key: String(call), headers: {}, payload: '' } });
+    send({ type: 'deliver', call, handler: 'billing', prefetched, message: { id, key: String(call), headers: {}, payload: '' } });
   }
   const result = () => next().then(({ call, outcome }) => `${call} ${outcome}`);
   return { first, send, deliver, result };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import { enqueue, migrate, topic, transaction, work } from 'postrider';
@@ -196,9 +196,4 @@ test('wrong settings are refused without quoting the key', async () => {
   ]) {
     await assert.rejects(run(options), (error) => says.test(error.message) && !error.message.includes(secret));
   }
-});
-
-test('a binary that would ignore the settings is refused', async () => {
-  writeFileSync('old', `#!/bin/sh\necho '{"type":"hello","protocol":1,"version":"0.4.0"}'\nread -r line\n`, { mode: 0o755 });
-  await assert.rejects(run({ ssl: { ca }, binary: './old' }), /0\.4\.0 cannot use TLS settings/);
 });

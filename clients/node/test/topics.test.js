@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { cancel, enqueued, migrate, once, PermanentError, Snooze, topic, transaction, work } from 'postrider';
 import { drain } from 'postrider/testing';
 import { z } from 'zod';
-import { cli, endPool, failure, list, until } from './calls.js';
+import { cli, endPool, failure, hello, list, until } from './calls.js';
 
 const require = createRequire(import.meta.url);
 const databaseUrl = process.env.DATABASE_URL;
@@ -49,8 +49,7 @@ function script(name, text) {
 
 /** Returns the line `start` that these options send. */
 async function startLine(options) {
-  const hello = JSON.stringify({ type: 'hello', protocol: 1, features: ['tls', 'handlers', 'attempts', 'batches', 'calls'] });
-  const binary = script('recorder', `echo '${hello}'; head -n 1 > start.json`);
+  const binary = script('recorder', `echo '${JSON.stringify(hello)}'; head -n 1 > start.json`);
   await assert.rejects(work({ handlers: [topic('a').handleWithoutTx('a', () => {})], binary, log() {}, ...options }), /exited/);
   return JSON.parse(readFileSync('start.json'));
 }
@@ -283,18 +282,6 @@ test('a call that outlives its relay is not started again', async (t) => {
   })], { binary });
   await until(() => assert.ok(events.includes('end b')));
   assert.deepEqual(events, ['start a', 'end a', 'start b', 'end b']);
-});
-
-test('an old binary is refused for typed handlers only', async () => {
-  const binary = script('old', `echo '{"type":"hello","protocol":1,"version":"0.4.0","features":["tls"]}'; head -n 1 > old.json`);
-  const [orders, run] = [topic('orders'), async () => {}];
-  for (const [handler, says] of [
-    [orders.handle('a', run), /old 0\.4\.0 cannot serve the handlers of typed topics: upgrade it/],
-    [orders.handleBatch('a', run), /cannot serve batch handlers: upgrade it/],
-    [orders.handleWithoutTx('a', run), /cannot serve handlers without a transaction: upgrade it/],
-    [{ name: 'a', topics: ['a'], handler: run }, /exited with code 0/],
-  ]) await assert.rejects(work({ pool, binary, handlers: [handler], log() {} }), says);
-  assert.equal(JSON.parse(readFileSync('old.json')).name, 'a');
 });
 
 test('typed options become route settings that the relay accepts', async (t) => {

@@ -97,7 +97,6 @@ test('mistakes are reported at startup', async () => {
   const bare = await (isMysql ? pool.getConnection() : pool.connect());
   const one = { name: 'one', topics: ['a'], handler: effect };
   const listing = (...handlers) => ({ name: undefined, topics: undefined, handler: undefined, handlers });
-  const featureless = script('featureless', `echo '{"type":"hello","protocol":1,"version":"0.4.0"}'; exec cat`);
   try {
     for (const [wrong, says] of [
       [{ name: '' }, /name/], [{ topics: 'a' }, /array/], [{ databaseUrl: undefined }, /databaseUrl/], [{ concurency: 1 }, /no option concurency/],
@@ -107,11 +106,9 @@ test('mistakes are reported at startup', async () => {
       [{ transaction: (run) => transaction(pool, (tx) => run(tx).catch(() => {})) }, /must roll back/],
       [{ transaction: undefined }, /pass pool/], [{ handlers: [one] }, /move them into/], [listing(), /must be an array/],
       [listing(one, one), /same name, one/], [listing({ ...one, timeout: 1 }), /handler one has no option timeout/],
-      [{ ...listing(one, { ...one, name: 'two' }), binary: featureless }, /cannot serve several handlers: upgrade/],
-      [{ waitForDatabase: true, binary: featureless }, /cannot wait for the database: upgrade/],
       [{ waitForDatabase: true, transaction: (run) => run(pool) }, refused],
       [{ binary: './missing' }, /ENOENT/], [{ binary: script('old', 'exit 2') }, /same release/], [{ binary: script('other', 'echo hi; exec cat') }, /does not speak/],
-      [{ binary: script('new', `echo '{"type":"hello","protocol":99}'; exec cat`) }, /protocol 99/],
+      [{ binary: script('new', `echo '{"type":"hello","version":"99.0.0"}'; exec cat`) }, /is version 99\.0\.0/],
     ]) await assert.rejects(work(optionsOf('wrong', wrong)), says);
   } finally {
     bare.release();

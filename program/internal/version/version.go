@@ -18,6 +18,10 @@ const module = "github.com/postrider/postrider"
 // source is the version of this source tree. Builds without a tag report it.
 const source = "v0.8.0"
 
+// Release returns the version of the source as the Node.js and Python packages write it, such as 1.2.3. It is the same
+// however the binary was built.
+func Release() string { return strings.TrimPrefix(source, "v") }
+
 // tagOf returns a module version, unless the go command made it up: https://go.dev/ref/mod#pseudo-versions.
 func tagOf(version string) string {
 	if regexp.MustCompile(`^\(devel\)$|\d{14}-[0-9a-f]{12}`).MatchString(version) {

@@ -46,7 +46,7 @@ func withPrefetch(t *testing.T, test func(f *prefetchFixture)) {
 		}
 		go f.read(json.NewDecoder(in))
 		w := &worker{
-			parent: f.parent, log: slog.New(slog.DiscardHandler), start: start{Prefetch: true, Progress: true},
+			parent: f.parent, log: slog.New(slog.DiscardHandler), start: start{Prefetch: true, Progress: true, Handlers: []handler{{Name: "billing"}}},
 			config: &config.Config{Routes: []config.Route{{Name: "billing", Concurrency: 2}}},
 		}
 		publisher := f.timings.Publisher("billing", w.publishers(nil, nil)[0])
@@ -312,14 +312,14 @@ func TestWhichHandlersGetPrefetch(t *testing.T) {
 		t.Error("a plain handler gets none")
 	}
 	for name, got := range map[string]*prefetcher{
-		"an older package": newPrefetcher(start{Progress: true}, handler{}, &plain),
-		"no progress":      newPrefetcher(start{Prefetch: true}, handler{}, &plain),
-		"no transaction":   newPrefetcher(announced, handler{Transaction: new(false)}, &plain),
-		"batches":          newPrefetcher(announced, handler{BatchSize: new(10)}, &plain),
-		"one at a time":    newPrefetcher(announced, handler{}, &config.Route{Concurrency: 1}),
-		"tenants":          newPrefetcher(announced, handler{}, &config.Route{Concurrency: 8, TenantHeader: "tenant"}),
-		"a rate":           newPrefetcher(announced, handler{}, &config.Route{Concurrency: 8, Rate: 10}),
-		"a total rate":     newPrefetcher(announced, handler{}, &config.Route{Concurrency: 8, TotalRate: 10}),
+		"not asked for":  newPrefetcher(start{Progress: true}, handler{}, &plain),
+		"no progress":    newPrefetcher(start{Prefetch: true}, handler{}, &plain),
+		"no transaction": newPrefetcher(announced, handler{Transaction: new(false)}, &plain),
+		"batches":        newPrefetcher(announced, handler{BatchSize: new(10)}, &plain),
+		"one at a time":  newPrefetcher(announced, handler{}, &config.Route{Concurrency: 1}),
+		"tenants":        newPrefetcher(announced, handler{}, &config.Route{Concurrency: 8, TenantHeader: "tenant"}),
+		"a rate":         newPrefetcher(announced, handler{}, &config.Route{Concurrency: 8, Rate: 10}),
+		"a total rate":   newPrefetcher(announced, handler{}, &config.Route{Concurrency: 8, TotalRate: 10}),
 	} {
 		if got != nil {
 			t.Errorf("%s: the handler gets prefetch", name)

@@ -13,9 +13,6 @@ import (
 	"github.com/postrider/postrider/internal/db/dburl"
 )
 
-// featureTLS tells the parent that this binary does not ignore the field tls of start.
-const featureTLS = "tls"
-
 // tlsOptions are the parent's TLS settings. Certificates and the key are PEM text.
 type tlsOptions struct {
 	Verify     string `json:"verify"`

@@ -14,7 +14,6 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -38,14 +37,7 @@ type database struct {
 }
 
 // postgres returns a migrated database on the shared server.
-func postgres(t *testing.T) *database {
-	if releasedBinary != "" {
-		db := openPostgres(t, pgtest.Database(t))
-		db.migrate()
-		return db
-	}
-	return postgresWithShards(t, shards)
-}
+func postgres(t *testing.T) *database { return postgresWithShards(t, shards) }
 
 func postgresWithShards(t *testing.T, count int) *database {
 	db := openPostgres(t, pgtemplate.Migrated(t, pgstore.Options{Shards: count}))

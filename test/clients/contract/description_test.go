@@ -39,14 +39,13 @@ type description struct {
 	// CallerTrace is the id of a trace that is current when the worker is started.
 	CallerTrace string `json:"caller_trace"`
 	DatabaseURL string `json:"database_url"` // the URL of the scenario's database
-	Child       string `json:"-"`            // the path of the binary under test
+	Release     string `json:"-"`            // the commit of its package and binary; this checkout
 	// Gates is a folder with a file for each open gate. By default, each worker has its own.
 	Gates string `json:"gates"`
 
 	// These are filled in when the worker starts.
-	Released bool   `json:"released"` // the package is that of 0.4.0
-	Binary   string `json:"binary"`
-	HTTP     string `json:"http"`
+	Binary string `json:"binary"`
+	HTTP   string `json:"http"`
 }
 
 type handler struct {
@@ -66,7 +65,7 @@ type handler struct {
 type kind string
 
 const (
-	untyped       kind = "" // the form that 0.4.0 has
+	untyped       kind = "" // takes raw messages
 	inTransaction kind = "handle"
 	call          kind = "call"
 	batch         kind = "batch"

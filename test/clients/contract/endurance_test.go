@@ -87,7 +87,7 @@ type endurance struct {
 }
 
 func newEndurance(db *database, v variant, d description, healthy int) *endurance {
-	d.LeaseMS, d.Wait = testsize.Pick(2000, 5000), releasedSource == ""
+	d.LeaseMS, d.Wait = testsize.Pick(2000, 5000), true
 	var topics []string
 	for i := range healthy {
 		h := handler{Name: fmt.Sprint("healthy", i), Topic: "orders", Concurrency: 2}

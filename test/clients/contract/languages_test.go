@@ -3,12 +3,10 @@
 package contract
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"sync"
 	"testing"
 
@@ -30,38 +28,36 @@ const (
 
 var everyLanguage = []language{golang, node, threads, asyncio, django}
 
-// These are empty unless a release is under test.
-var (
-	releasedSource = os.Getenv("POSTRIDER_TEST_SOURCE")
-	releasedBinary = os.Getenv("POSTRIDER_TEST_BINARY")
-)
+// thisCheckout stands where the commit of a release could.
+const thisCheckout = ""
 
 // buildDir holds what all scenarios share.
 var buildDir string
 
-func source() string { return cmp.Or(releasedSource, absolute("../../..")) }
-
-func binary() string {
-	return programs.Path(cmp.Or(releasedBinary, programs.Postrider))
-}
+func binary() string { return programs.Path(programs.Postrider) }
 
 func absolute(path string) string { return must(filepath.Abs(path)) }
 
-// command returns the command line of the language's worker, and its additional environment.
-func (l language) command(t *testing.T) (args, env []string) {
+// command returns the command line of the language's worker, and its additional environment. With the commit of a
+// release, the worker has the package of that release.
+func (l language) command(t *testing.T, release string) (args, env []string) {
 	t.Helper()
+	clients := absolute("../../../clients")
+	if release != thisCheckout {
+		clients = programs.ReleasedClients(t, release)
+	}
 	switch l {
 	case golang:
 		path, err := buildGoWorker()
 		check(t, err)
 		return []string{path}, nil
 	case node:
-		project := npm.ProjectWith(t, "../../../clients/node/test", filepath.Join(source(), "clients", "node"))
+		project := npm.ProjectWith(t, "../../../clients/node/test", filepath.Join(clients, "node"))
 		return []string{must(exec.LookPath("node")), copyInto(t, project, "worker.mjs")}, nil
 	default:
 		env = []string{"PYTHONDONTWRITEBYTECODE="} // compiling the libraries at each start takes seconds
-		if releasedSource != "" {
-			env = []string{"PYTHONDONTWRITEBYTECODE=1", "PYTHONPATH=" + filepath.Join(releasedSource, "clients", "python", "src")}
+		if release != thisCheckout {
+			env = append(env, "PYTHONPATH="+filepath.Join(clients, "python", "src"))
 		}
 		project := t.TempDir()
 		copyInto(t, project, "common.py")
@@ -79,11 +75,8 @@ func copyInto(t *testing.T, dir, name string) string {
 var buildGoWorker = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(buildDir, "goworker")
 	files := must(filepath.Glob(absolute("testdata/goworker/*.go")))
-	if releasedSource != "" {
-		files = slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file) == "typed.go" })
-	}
 	build := exec.Command("go", append([]string{"build", "-ldflags=-s", "-o", path}, files...)...)
-	build.Dir = filepath.Join(source(), "test") // its workspace resolves the imports
+	build.Dir = absolute("../..") // its workspace resolves the imports
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the Go worker: %w\n%s", err, output)
 	}

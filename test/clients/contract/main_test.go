@@ -26,10 +26,6 @@
 //	go test ./test/clients/contract -run '/'
 //
 // Select Go with '/^go', because '/go' also matches django.
-//
-// To test a release, set POSTRIDER_TEST_SOURCE to its source tree and POSTRIDER_TEST_BINARY to its
-// binary, as absolute paths. The workers then make one call for each handler, and only
-// untyped handlers run.
 package contract
 
 import (

@@ -32,7 +32,7 @@ func TestRolloutUnderLongCalls(t *testing.T) {
 	const longestWait = 5 * time.Second
 	testsize.Soak(t)
 	runVariants(t, withoutTransaction.variants(), func(t *testing.T, v variant) {
-		r := newRollout(t, v, binary())
+		r := newRollout(t, v, thisCheckout)
 		r.run()
 		if repeats := r.repeats(); len(repeats) > 0 {
 			t.Errorf("these calls have started more than once: %v", repeats)
@@ -44,20 +44,14 @@ func TestRolloutUnderLongCalls(t *testing.T) {
 	})
 }
 
-// Every other worker has a released child, so shards move in both directions. That of 0.5.0 is the last
-// one that cancels its long calls in a handover.
+// Every other worker is of the latest release, so shards move in both directions.
 func TestRolloutAmongReleasedWorkersLosesNothing(t *testing.T) {
 	testsize.Soak(t)
-	each(t, withoutTransaction.except("it has no child to replace", golang), func(t *testing.T, v variant) {
-		for _, release := range []string{"a1081b10", beforeRowLeases, programs.LatestRelease} {
-			t.Run(release, func(t *testing.T) {
-				t.Parallel()
-				r := newRollout(t, v, programs.Released(t, release), binary())
-				r.run()
-				t.Logf("these calls have started more than once: %v", r.repeats())
-				r.longestWait()
-			})
-		}
+	each(t, withoutTransaction.except("it has no package to replace", golang), func(t *testing.T, v variant) {
+		r := newRollout(t, v, programs.LatestRelease, thisCheckout)
+		r.run()
+		t.Logf("these calls have started more than once: %v", r.repeats())
+		r.longestWait()
 	})
 }
 
@@ -66,17 +60,17 @@ type rollout struct {
 	t        *testing.T
 	v        variant
 	db       *database
-	children []string  // the binaries that the workers get in turn
+	releases []string  // those that the workers get in turn
 	gates    string    // of all workers
 	workers  []*worker // also those that have stopped
 	enqueued int       // belongs to produce, until that returns
 }
 
-func newRollout(t *testing.T, v variant, children ...string) *rollout {
+func newRollout(t *testing.T, v variant, releases ...string) *rollout {
 	db := v.use(postgresWithShards(t, pgstore.DefaultShards))
 	db.execute("ALTER TABLE effects ADD at timestamptz DEFAULT clock_timestamp()")
 	db.execute("CREATE TABLE short_calls (k text, n int, enqueued timestamptz DEFAULT clock_timestamp())")
-	return &rollout{t: t, v: v, db: db, children: children, gates: t.TempDir()}
+	return &rollout{t: t, v: v, db: db, releases: releases, gates: t.TempDir()}
 }
 
 // run checks that every message takes effect, and that the replaced workers exit.
@@ -113,7 +107,7 @@ func (r *rollout) run() {
 	}
 }
 
-// addWorker returns when the worker is on the roster. One of 0.5.0 is not ready before it has a shard.
+// addWorker returns when the worker is on the roster.
 func (r *rollout) addWorker() *worker {
 	var known string
 	check(r.t, r.db.QueryRow("SELECT coalesce(array_agg(owner), '{}')::text FROM postrider.member").Scan(&known))
@@ -121,7 +115,7 @@ func (r *rollout) addWorker() *worker {
 		Handlers: []handler{{Name: "mail", Concurrency: 8}},
 		DrainMS:  int((3 * time.Minute).Milliseconds()),
 		Pool:     4,
-		Child:    r.children[len(r.workers)%len(r.children)],
+		Release:  r.releases[len(r.workers)%len(r.releases)],
 		Gates:    r.gates,
 	})
 	r.workers = append(r.workers, w)

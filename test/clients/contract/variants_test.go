@@ -186,9 +186,6 @@ func sample(variants []variant, scenario string) (chosen []variant) {
 func runVariants(t *testing.T, variants []variant, scenario func(*testing.T, variant)) {
 	for _, v := range variants {
 		t.Run(v.String(), func(t *testing.T) {
-			if releasedSource != "" && v.kind != untyped {
-				t.Skip("0.4.0 has only untyped handlers")
-			}
 			t.Parallel()
 			scenario(t, v)
 		})

@@ -45,13 +45,15 @@ func startWorker(db *database, lang language, d description) *worker {
 	t.Helper()
 	w := &worker{t: t, lang: lang, description: d.withDefaults(), pids: t.TempDir()}
 	w.description.DatabaseURL = cmp.Or(d.DatabaseURL, db.url)
-	w.description.Released = releasedSource != ""
-	w.description.Separate = d.Separate || w.description.Released
 	w.description.Binary = absolute("testdata/record-pid.sh")
 	w.description.Gates = cmp.Or(d.Gates, t.TempDir())
-	args, env := lang.command(t)
+	args, env := lang.command(t, d.Release)
 	w.args = args
-	w.env = programs.Environment(t, append(env, "PIDS="+w.pids, "REAL_BINARY="+cmp.Or(d.Child, binary()))...)
+	child := binary()
+	if d.Release != thisCheckout {
+		child = programs.Released(t, d.Release)
+	}
+	w.env = programs.Environment(t, append(env, "PIDS="+w.pids, "REAL_BINARY="+child)...)
 	w.start()
 	t.Cleanup(func() {
 		w.kill()

@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -36,20 +36,20 @@ type child struct {
 	t       *testing.T
 	cmd     *exec.Cmd
 	stdin   io.WriteCloser
-	lines   chan line // except pings and log records
+	lines   chan line // except pings, probes and log records
 	log     programs.Output
 	blocked atomic.Bool
 	exit    func() int
 }
 
-// spawn starts a child, optionally through a wrapper command. Its directory and environment have
-// invalid settings, which it must ignore.
-func spawn(t *testing.T, url string, options object, wrapper ...string) *child {
+// launch starts a child with these variables, optionally through a wrapper command. Its directory and
+// environment have invalid settings, which it must ignore.
+func launch(t *testing.T, variables []string, wrapper ...string) *child {
 	t.Helper()
 	args := append(wrapper, programs.Path(programs.Postrider), "worker")
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stderr = t.TempDir(), os.Stderr
-	cmd.Env = programs.Environment(t, "POSTRIDER_LEASE=never", "POSTRIDER_CONFIG=missing.yaml", "POSTRIDER_TO=stdout:")
+	cmd.Env = programs.Environment(t, append(variables, "POSTRIDER_LEASE=never", "POSTRIDER_CONFIG=missing.yaml", "POSTRIDER_TO=stdout:")...)
 	check(t, os.WriteFile(filepath.Join(cmd.Dir, "postrider.yaml"), []byte("unknown: key"), 0o600))
 	c := &child{t: t, cmd: cmd, stdin: must(cmd.StdinPipe()), lines: make(chan line, 1000)}
 	stdout := must(cmd.StdoutPipe())
@@ -62,9 +62,23 @@ func spawn(t *testing.T, url string, options object, wrapper ...string) *child {
 		return cmd.ProcessState.ExitCode()
 	})
 	t.Cleanup(func() { _, _ = c.stdin.Close(), cmd.Process.Kill(); c.exit() })
+	return c
+}
+
+// spawn launches a child as a package does. The options are fields of start, or of its one handler.
+func spawn(t *testing.T, url string, options object, wrapper ...string) *child {
+	t.Helper()
+	c := launch(t, []string{"POSTRIDER_PACKAGE_VERSION=" + programs.Release(t)}, wrapper...)
 	c.expect("hello")
-	start := object{"type": "start", "protocol": 1, "database_url": url, "name": "billing", "topics": []string{"orders"}}
-	maps.Copy(start, options)
+	handler := object{"name": "billing", "topics": []string{"orders"}}
+	start := object{"type": "start", "database_url": url, "handlers": []object{handler}}
+	for name, value := range options {
+		if slices.Contains([]string{"name", "topics", "route", "timeout_ms"}, name) {
+			handler[name] = value
+		} else {
+			start[name] = value
+		}
+	}
 	c.send(start)
 	return c
 }
@@ -83,6 +97,8 @@ func (c *child) read(stdout *json.Decoder) {
 		case l.Type == "log":
 			c.t.Log(l.Message)
 			fmt.Fprintln(&c.log, l.Message)
+		case l.Type == "probe":
+			c.send(object{"type": "probed", "call": l.Call, "awaited": false})
 		case l.Type != "ping":
 			c.lines <- l
 		case !c.blocked.Load():

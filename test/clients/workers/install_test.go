@@ -28,8 +28,9 @@ import (
 // These tests run the commands of docs/guide/install.md and docs/guide/packaging.md.
 
 const (
-	root       = "../../.."
-	ownVersion = runtime.GOOS + "/" + runtime.GOARCH + ")" // ends the output of postrider version
+	root        = "../../.."
+	ownPlatform = runtime.GOOS + "/" + runtime.GOARCH
+	ownVersion  = ownPlatform + ")" // ends the output of postrider version
 )
 
 // guideBlock returns the first block in a language under a heading of one of the two pages.

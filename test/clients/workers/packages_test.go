@@ -38,16 +38,18 @@ func emptyProject(t *testing.T) project {
 		"PIP_NO_INDEX=1", "PIP_DISABLE_PIP_VERSION_CHECK=1"}}
 }
 
-// run runs a command, which must succeed or fail as stated and print the wanted text.
-func (p project) run(succeeds bool, want string, command ...string) {
+// run runs a command, which must succeed or fail as stated and print the wanted text. It returns the output.
+func (p project) run(succeeds bool, want string, command ...string) string {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 5*programs.Patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir, cmd.Env = p.dir, programs.Environment(p.t, p.env...)
-	if out, err := cmd.CombinedOutput(); (err == nil) != succeeds || !strings.Contains(string(out), want) {
+	out, err := cmd.CombinedOutput()
+	if (err == nil) != succeeds || !strings.Contains(string(out), want) {
 		p.t.Fatalf("%v: %v, want %q in:\n%s", command, err, want, out)
 	}
+	return string(out)
 }
 
 // file returns the only file that matches a pattern.

@@ -228,7 +228,6 @@ func TestInvalidOptionsAreFatal(t *testing.T) {
 	url := pgtest.Database(t)
 	for want, options := range map[string]object{
 		"create them with: postrider migrate up": nil,
-		"install the same version":               {"protocol": 2},
 		"invalid line":                           {"topics": "orders"},
 		"topics: ":                               {"topics": []string{}},
 		"name: ":                                 {"name": "billing "},

@@ -32,11 +32,27 @@ func Released(t testing.TB, commit string) string {
 	if path := os.Getenv(EnvPrevious); path != "" && commit == LatestRelease {
 		return path
 	}
-	dir, err := installer.Cached(t.Context(), "released-"+commit, func(ctx context.Context, dir string) error {
+	return filepath.Join(fromHistory(t, "released-", commit, buildScript), "postrider")
+}
+
+// extractScript writes the folder clients of the commit $1 into the folder $2.
+const extractScript = `set -o pipefail; mkdir -p "$2" &&
+	git -C "$(git rev-parse --show-toplevel)" archive "$1" clients | tar -x -C "$2"`
+
+// ReleasedClients returns the path of a release's folder clients. It skips the test as Released does.
+func ReleasedClients(t testing.TB, commit string) string {
+	t.Helper()
+	return filepath.Join(fromHistory(t, "released-clients-", commit, extractScript), "clients")
+}
+
+// fromHistory returns a folder of the cache, which a script has filled from a commit.
+func fromHistory(t testing.TB, prefix, commit, script string) string {
+	t.Helper()
+	dir, err := installer.Cached(t.Context(), prefix+commit, func(ctx context.Context, dir string) error {
 		if err := installer.Run(ctx, "", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
 			return fmt.Errorf("%w (%q)", errNoHistory, err)
 		}
-		return installer.Run(ctx, "", "bash", "-c", buildScript, "build", commit, dir)
+		return installer.Run(ctx, "", "bash", "-c", script, "build", commit, dir)
 	})
 	if errors.Is(err, errNoHistory) {
 		t.Skipf("cannot build the release %s, because %v", commit, err)
@@ -44,5 +60,5 @@ func Released(t testing.TB, commit string) string {
 	if err != nil {
 		t.Fatalf("build the release %s: %v", commit, err)
 	}
-	return filepath.Join(dir, "postrider")
+	return dir
 }

@@ -165,7 +165,7 @@ func checkHealthyWorkers(t *testing.T, db healthyDatabase) {
 // logOfWorker acts as the parent of a worker until that has delivered a message.
 func logOfWorker(t *testing.T, db, handler, route string) string {
 	cmd := exec.CommandContext(t.Context(), programs.Path(programs.Postrider), "worker")
-	cmd.Env = programs.Environment(t)
+	cmd.Env = programs.Environment(t, "POSTRIDER_PACKAGE_VERSION="+programs.Release(t))
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -178,7 +178,7 @@ func logOfWorker(t *testing.T, db, handler, route string) string {
 		t.Fatal(err)
 	}
 	defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
-	fmt.Fprintf(stdin, `{"type":"start","protocol":1,"database_url":%q,"name":%q,"topics":["orders"],"route":%s,"settings":{"log_level":"info"}}`+"\n", db, handler, route)
+	fmt.Fprintf(stdin, `{"type":"start","database_url":%q,"handlers":[{"name":%q,"topics":["orders"],"route":%s}],"settings":{"log_level":"info"}}`+"\n", db, handler, route)
 
 	var log strings.Builder
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {

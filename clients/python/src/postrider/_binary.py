@@ -6,11 +6,21 @@ import sysconfig
 from pathlib import Path
 
 from ._errors import WorkerError
+from ._version import __version__
 
 ADVICE = (
     "install the wheel for this platform, which includes the binary (pip needs --force-reinstall to replace the same "
     "version), or put `postrider` on the PATH, or pass binary= (see docs/guide/install.md)"
 )
+
+
+def other_release(binary: str, version: object) -> WorkerError:
+    """The advice names a file, because the name on PyPI is not ours."""
+    return WorkerError(
+        f"the package is version {__version__}, but the binary {binary} is version {version}, and both must be of one "
+        f"release: run `pip install --force-reinstall ./vendor/postrider-{__version__}-*.whl` with the wheel for this "
+        "platform, which includes the binary, and pass no other as binary= (see docs/guide/install.md)"
+    )
 
 
 def find(explicit: str | os.PathLike[str] | None) -> str:

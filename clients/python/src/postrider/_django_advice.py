@@ -30,7 +30,7 @@ def _program() -> list[str]:
 
 
 def environment(using: str, options: Mapping[str, Any]) -> dict[str, str]:
-    """Return the variables that make the binary suggest management commands. Older binaries ignore them."""
+    """Return the variables that make the binary suggest management commands."""
     return {
         "POSTRIDER_CALLER_PROGRAM": command("postrider", using, options),
         "POSTRIDER_CALLER_MIGRATE": command("migrate", using, options),

@@ -83,8 +83,7 @@ def function_of(h: dict[str, Any], handle: Callable[..., Any]) -> Callable[..., 
     def function(*arguments: Any) -> Any:
         tx = None if h["kind"] == "call" else arguments[0]
         messages = arguments[-1] if h["kind"] == "batch" else [arguments[-1]]
-        if not DESCRIPTION["released"]:
-            report_receipts(h, messages)
+        report_receipts(h, messages)
         return handle(h["name"], tx, messages)
 
     async def async_function(*arguments: Any) -> None:

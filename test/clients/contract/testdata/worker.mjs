@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as postrider from 'postrider';
 
-const { transaction, work } = postrider; // 0.4.0 lacks other names, so they cannot be imported
+const { transaction, work } = postrider;
 const description = JSON.parse(process.env.WORKER);
 const databaseUrl = description.database_url;
 const mysql = databaseUrl.startsWith('mysql');
@@ -156,7 +156,7 @@ const handlers = description.handlers.map((h) => (h.kind ? typedHandler(h) : unt
 function options(http) {
   return {
     databaseUrl,
-    ...(!description.released && { pool }),
+    pool,
     binary: description.binary,
     drainSeconds: description.drain_ms / 1000 || undefined,
     settings: { lease: `${description.lease_ms}ms`, http },

@@ -28,7 +28,7 @@ from test_worker import KINDS, MAIN, URL, execute, setUpModule  # noqa: F401 (un
 
 import postrider
 import postrider.aio
-from postrider import Message, Topic, WorkerError, _sql
+from postrider import Message, Topic, _sql
 from postrider._driver_choice import driver_of
 from postrider.django import database_url
 
@@ -108,7 +108,7 @@ class BatchWorker(TopicWorker):
 
 
 SCRIPT = """#!/bin/sh
-echo '{"type":"hello","protocol":1,"features":["attempts","batches"]}'
+printf '{"type":"hello","version":"%s"}\\n' "$POSTRIDER_PACKAGE_VERSION"
 read -r start
 while read -r delivery <&3; do
     echo "$delivery"
@@ -132,6 +132,9 @@ class Batches(unittest.TestCase):
                 "type": "",
                 "content_type": "",
                 "headers": {},
+                "attempt": 1,
+                "last_attempt": False,
+                "enqueued_at": "2026-01-05T10:00:00.000000Z",
             }
             return {**fields, "payload": payload}
 
@@ -140,7 +143,8 @@ class Batches(unittest.TestCase):
         script.chmod(0o700)
         with script.with_suffix(".deliveries").open("w") as file:
             for number, steps in enumerate(batches):
-                print(json.dumps({"type": "deliver", "call": number, "messages": list(map(message, steps))}), file=file)
+                line = {"type": "deliver", "call": number, "handler": w.name, "ask_after_ms": 2**53}
+                print(json.dumps({**line, "messages": list(map(message, steps))}), file=file)
         results = script.with_suffix(".results")
         results.touch()
         w.options["binary"] = script
@@ -433,17 +437,3 @@ class Events(unittest.TestCase):
         }.items():
             with self.subTest(text):
                 self.assertRaisesRegex((TypeError, ValueError), text, self.work, first, second)
-
-    def test_an_old_binary_says_what_to_upgrade(self):
-        binary = Path(self.enterContext(tempfile.TemporaryDirectory()), "old")
-        binary.write_text("""#!/bin/sh\necho '{"type":"hello","protocol":1,"version":"0.4.0"}'""")
-        binary.chmod(0o700)
-        work = partial(postrider.work, database_url=URL, transaction=ATOMIC, binary=binary, stop=threading.Event())
-        topic = new_topic()
-        for text, run in {
-            "the handlers of a Topic": partial(work, topic.handle("a")(print)),
-            r"handle_without_tx\(\)": partial(work, topic.handle_without_tx("a")(print)),
-            r"handle_batch\(\)": partial(work, topic.handle_batch("a")(print)),
-            "once=True": partial(work, name="a", topics=["t"], handler=print, once=True),
-        }.items():
-            self.assertRaisesRegex(WorkerError, f"0.4.0, which does not support {text}: upgrade the binary", run)

@@ -389,7 +389,7 @@ class Lifecycle(unittest.TestCase):
             "retyr": {"route": {"retyr": 1}},
             "migrate": {"schema": "missing"},
             "not an executable": {"binary": "./missing"},
-            "worker protocol 1": {"binary": "false"},
+            "false does not speak": {"binary": "false"},
             "does not speak": {"binary": "echo"},
         }.items():
             with self.subTest(text), self.assertRaisesRegex((TypeError, ValueError, WorkerError), text):
@@ -403,15 +403,6 @@ class Lifecycle(unittest.TestCase):
         self.assertRaisesRegex(TypeError, "'topics' is missing", work, a, {"name": "b"})
         self.assertRaisesRegex(TypeError, "is a mapping", work, [a, b])
         self.assertRaisesRegex(TypeError, "either", work, a, **b)
-
-    def test_new_options_with_an_old_binary_say_what_to_upgrade(self):
-        binary = Path(self.enterContext(tempfile.TemporaryDirectory()), "old")
-        binary.write_text("""#!/bin/sh\necho '{"type":"hello","protocol":1,"version":"0.4.0"}'""")
-        binary.chmod(0o700)
-        a, b = ({"name": name, "topics": ["t"], "handler": lambda tx, message: None} for name in "ab")
-        work = partial(postrider.work, database_url=URL, transaction=transaction.atomic, binary=binary)
-        self.assertRaisesRegex(WorkerError, "0.4.0.*several handlers.*upgrade the binary", work, a, b)
-        self.assertRaisesRegex(WorkerError, "waiting.*upgrade the binary", work, a, wait_for_database=True)
 
     def test_the_bundled_binary_goes_before_the_path(self):
         scripts = self.enterContext(tempfile.TemporaryDirectory())

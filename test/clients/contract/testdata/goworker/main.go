@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"reflect"
 	"strings"
 	"syscall"
 	"time"
@@ -60,12 +59,6 @@ type service struct {
 	ready func(context.Context) error
 }
 
-// These are set by typed.go, which is left out when a release is under test.
-var (
-	newTypedService func(*pgxpool.Pool) service
-	reportUntyped   = func(context.Context, string, outbox.Message, payload) {}
-)
-
 type valueKey struct{}
 
 func main() {
@@ -101,7 +94,7 @@ func newService() service {
 	pool := openPool()
 	go obeyCommands(pool)
 	if description.Handlers[0].Kind != "" {
-		return newTypedService(pool)
+		return newWorker(pool)
 	}
 	return serviceOf(newRelays(pool)...)
 }
@@ -191,9 +184,7 @@ func readiness(relays []*relay.Relay) error {
 			return errors.New("the relay waits for its database")
 		}
 		for _, route := range routes {
-			stalled := reflect.ValueOf(route).FieldByName("Stalled") // this must also compile with 0.4.0
-			isStalled := stalled.IsValid() && !stalled.IsZero()
-			if isStalled || route.BreakerOpen || len(route.ShardsFailing) > 0 || !route.Begun {
+			if route.Stalled != "" || route.BreakerOpen || len(route.ShardsFailing) > 0 || !route.Begun {
 				return fmt.Errorf("%+v", route)
 			}
 		}

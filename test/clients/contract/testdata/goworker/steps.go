@@ -37,7 +37,7 @@ func untypedHandler[Tx executor](name string, pool *pgxpool.Pool) func(context.C
 	return func(ctx context.Context, tx Tx, m outbox.Message) error {
 		var p payload
 		check(json.Unmarshal(m.Payload, &p))
-		reportUntyped(ctx, name, m, p)
+		reportMessage(ctx, name, m, p)
 		return takeSteps(ctx, tx, pool, name, m.Key, p)
 	}
 }

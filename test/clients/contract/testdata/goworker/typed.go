@@ -22,8 +22,6 @@ type (
 	received = postrider.Received[payload]
 )
 
-func init() { newTypedService, reportUntyped = newWorker, reportMessage }
-
 func newWorker(pool *pgxpool.Pool) service {
 	topics := map[string]map[string]*topic{}
 	var handlers []postrider.Handler
