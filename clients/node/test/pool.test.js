@@ -58,40 +58,41 @@ test('a single message takes three round trips, whatever its handler is called',
   await assert.rejects(work({ databaseUrl, pool, name, topics: ['a'], handler: effect, log() {} }), { message: `recorded <${name}>` });
 });
 
-test('workers use the function inbox_claim if it exists, and exclude those that do not', async (t) => {
-  const rename = (from, to, version) => admin.query(`ALTER FUNCTION postrider.${from} RENAME TO ${to};
-    UPDATE postrider.meta SET value = '${version}' WHERE name = 'version'`);
-  async function startOn(name) {
-    const pool = notingPool(4);
-    await start(t, pool, { pool, name, topics: [name], handler: effect });
-    return pool;
-  }
-  async function usesFunction(pool, name, keys) {
-    await send(name, keys.slice(-1));
-    await expect(name, keys);
-    return pool.trips.findLast((sql) => sql.includes('BEGIN;')).includes('inbox_claim');
-  }
-  const migrated = await startOn('migrated');
-  assert.equal(await usesFunction(migrated, 'migrated', ['a']), true);
-
-  // This is the lock of a worker without the function.
+test('a key waits for a worker that has the lock of its message', async (t) => {
+  const pool = notingPool(4);
+  await start(t, pool, { pool, name: 'locked', topics: ['locked'], handler: effect });
+  // Go's handlers take this lock with a statement of their own.
   const id = randomUUID();
   const holder = await admin.connect();
-  await holder.query(`BEGIN; SELECT pg_advisory_xact_lock(hashtextextended('postrider inbox postrider migrated ${id}', 0))`);
-  await transaction(admin, (tx) => enqueue(tx, { id, topic: 'migrated', key: 'b', payload: '' }));
-  await until(async () => assert.match(await list(databaseUrl, 'migrated', 'pending'), /holds its inbox record: session/));
+  await holder.query(`BEGIN; SELECT pg_advisory_xact_lock(hashtextextended('postrider inbox postrider locked ${id}', 0))`);
+  await transaction(admin, (tx) => enqueue(tx, { id, topic: 'locked', key: 'a', payload: '' }));
+  await until(async () => assert.match(await list(databaseUrl, 'locked', 'pending'), /holds its inbox record: session/));
   await holder.query('ROLLBACK');
   holder.release();
-  await expect('migrated', ['a', 'b']);
-
-  const { rows: [{ value: latest }] } = await admin.query("SELECT value FROM postrider.meta WHERE name = 'version'");
-  await rename('inbox_claim', 'hidden', 16);
-  assert.equal(await usesFunction(migrated, 'migrated', ['a', 'b', 'c']), false);
-  const early = await startOn('unmigrated');
-  assert.equal(await usesFunction(early, 'unmigrated', ['a']), false);
-  await rename('hidden', 'inbox_claim', latest);
-  await usesFunction(early, 'unmigrated', ['a', 'b']);
+  await expect('locked', ['a']);
 });
+
+for (const [name, damage, repair, says] of [
+  ['missing', 'ALTER FUNCTION postrider.inbox_claim RENAME TO hidden', 'ALTER FUNCTION postrider.hidden RENAME TO inbox_claim', /postrider migrate up/],
+  ['denied', 'REVOKE EXECUTE ON FUNCTION postrider.inbox_claim FROM PUBLIC', 'GRANT EXECUTE ON FUNCTION postrider.inbox_claim TO PUBLIC', /migrate print --roles/],
+]) {
+  test(`if inbox_claim is ${name}, the error names the step, and the only attempt is not spent`, async (t) => {
+    const pool = new pg.Pool({ connectionString: databaseUrl, options: '-c role=pg_write_all_data' });
+    await admin.query('GRANT SELECT ON postrider.inbox TO pg_write_all_data');
+    const options = { pool, name, topics: [name], handler: effect };
+    const records = await start(t, pool, options);
+    await until(() => list(databaseUrl, name, 'failed'));
+    await admin.query(damage);
+    try {
+      await assert.rejects(work({ ...options, databaseUrl, log() {} }), says);
+      await send(name, ['a']);
+      await until(() => assert.match(JSON.stringify(records), says));
+    } finally {
+      await admin.query(repair);
+    }
+    await expect(name, ['a']);
+  });
+}
 
 for (const [name, url] of [['direct', databaseUrl], ['pooled', process.env.POOLER_URL]]) {
   test(`${name}: in a shared round trip, a failed COMMIT or record affects only its own message`, async (t) => {

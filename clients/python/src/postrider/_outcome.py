@@ -8,6 +8,7 @@ from uuid import UUID
 
 from ._drivers import is_instance
 from ._errors import PermanentError, Snooze, UnavailableError
+from ._missing_tables import inbox_advice
 from ._outage import causes_of, exceeded_setting, is_lock_conflict, is_outage, is_pool_timeout
 
 _MAX_ERROR_LENGTH = 2000
@@ -40,13 +41,14 @@ def unwrap(error: BaseException) -> BaseException:
     return error
 
 
-def before_handler(error: BaseException) -> Result:
+def before_handler(error: BaseException, schema: str) -> Result:
     if isinstance(error, Unstarted):
         return UNSTARTED
     if isinstance(error, Held) or is_lock_conflict(error):
         text = "another transaction holds its inbox record; if its process is frozen, resume or stop it"
         return _result("held", text)
-    return _result("unavailable", _describe(error))
+    advice = inbox_advice(error, schema)
+    return _result("unavailable", f"{advice} ({_describe(error)})" if advice else _describe(error))
 
 
 def of_function(error: BaseException) -> Result:

@@ -294,31 +294,34 @@ class Handlers(unittest.TestCase):
 
 @unittest.skipIf(MYSQL, "only PostgreSQL has the function")
 class ClaimFunction(unittest.TestCase):
-    def test_a_worker_uses_it_while_it_exists(self):
-        for kind in MAIN:
-            with self.subTest(kind), mock.patch.object(_sql, "claim", wraps=_sql.claim) as claim:
-                with Worker(kind, ["first"]) as w:
-                    w.until(lambda: w.handled() == ["first"])
-                    self.assertEqual(claim.call_count, 1)
-                    with self.hidden():
-                        w.send("last")
-                        w.until(lambda: w.handled() == ["first", "last"])
-                claim.reset_mock()
-                with self.hidden(), Worker(kind, ["first"]) as w:
-                    w.until(lambda: w.handled() == ["first"])
-                claim.assert_not_called()
+    ONE_ATTEMPT = {"retry": {"max_attempts": 1}}
 
-    @contextmanager
-    def hidden(self):
-        """Make the schema look like one of the version before the function."""
-        [(latest,)] = admin("SELECT value FROM postrider.meta WHERE name = 'version'")
-        admin("UPDATE postrider.meta SET value = '16' WHERE name = 'version'")
-        admin("ALTER FUNCTION postrider.inbox_claim RENAME TO hidden")
+    def test_without_it_the_error_names_the_migration(self) -> None:
+        rename = "ALTER FUNCTION postrider.{} RENAME TO {}".format
+        step = "tables are missing or outdated: run `postrider migrate up`"
+        for kind in MAIN:
+            with self.subTest(kind), Worker(kind, [], route=self.ONE_ATTEMPT) as w:
+                self.waits(w, rename("inbox_claim", "hidden"), rename("hidden", "inbox_claim"), step)
+
+    def test_without_the_privilege_the_error_names_the_roles_script(self) -> None:
+        admin("GRANT SELECT ON postrider.inbox TO pg_write_all_data; GRANT USAGE ON handled_n_seq TO PUBLIC")
+        revoke = "REVOKE EXECUTE ON FUNCTION postrider.inbox_claim FROM PUBLIC"
+        grant = "GRANT EXECUTE ON FUNCTION postrider.inbox_claim TO PUBLIC"
+        with psycopg_pool.ConnectionPool(URL, kwargs={"options": "-c role=pg_write_all_data"}) as pool:
+            with Worker("django", [], route=self.ONE_ATTEMPT, transaction=pool.connection) as w:
+                self.waits(w, revoke, grant, "postrider migrate print --roles")
+
+    def waits(self, w: Worker, damage: str, repair: str, step: str) -> None:
+        """The message has one attempt, so it is handled only if the damage has spent none."""
+        w.send("first")
+        w.until(w.handled)  # a relay that is still starting would refuse the schema itself
+        admin(damage)
         try:
-            yield
+            w.send("last")
+            w.until(lambda: any(step in line for line in w.lines))
         finally:
-            admin("ALTER FUNCTION postrider.hidden RENAME TO inbox_claim")
-            admin(f"UPDATE postrider.meta SET value = '{latest}' WHERE name = 'version'")
+            admin(repair)
+        w.until(lambda: w.handled() == ["first", "last"])
 
 
 class Lifecycle(unittest.TestCase):
