@@ -41,8 +41,7 @@ const maxTimerMs = 2 ** 31 - 1;
  * in turn. Returns the number of messages that they have handled. A handler's error undoes that call, and is rethrown.
  * So does its violation of a deferred constraint, unless the test had already violated that one.
  *
- * After a snooze or an error, a message and its key wait for a call with a later `now`. Without `retry`, a handler of
- * raw messages differs: its snoozes are rethrown too, and it runs again in the next call.
+ * After a snooze or an error, a message and its key wait for a call with a later `now`.
  *
  * `drain` sees a handler's own options, and not the defaults of `work`. `timeoutSeconds` runs in real time: it fires
  * `signal`, and `drain` waits for the handler to return. The attempt then fails, unless a handler without a
@@ -154,8 +153,7 @@ class TestRoute {
       await this.run([stored]);
     } catch (error) {
       const { outcome, delay_ms: delayMs = 0 } = requestedBy(error) ?? { outcome: 'error' };
-      // Existing tests of untyped handlers expect each error, also a snooze, and another try with the next call.
-      if (outcome === 'unavailable' || (!this.runner.typed && !retry)) throw error;
+      if (outcome === 'unavailable') throw error;
       const now = this.options.now ?? new Date();
       if (outcome === 'snooze') return this.retries.snooze(stored, now.getTime() + delayMs);
       const willRetry = this.retries.spend(stored, outcome, retry ? undefined : now);
@@ -181,8 +179,7 @@ class TestRoute {
   private async runHandler(incoming: Incoming[]): Promise<void> {
     const { tx, runner } = this;
     const call = new Call(runner.name);
-    // Existing tests of untyped handlers expect no time limit.
-    const seconds = runner.typed ? runner.options.timeoutSeconds : undefined;
+    const seconds = runner.options.timeoutSeconds;
     const cancel = (): void => call.cancel(new Error(`the handler took longer than ${seconds}s`));
     const timer = seconds ? setTimeout(cancel, Math.min(1000 * seconds, maxTimerMs)) : undefined;
     try {

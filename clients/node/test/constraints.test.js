@@ -50,7 +50,8 @@ for (const [name, connect] of Object.entries(drivers)) {
     test('batch handlers and raw handlers are checked too, and a violation spends attempts', () => withTables(d, async (tx) => {
       await families.enqueue(tx, 'k', {});
       await assert.rejects(drain(tx, { name: 'family', topics: ['families'], handler: orphan }), violation);
-      await assert.rejects(drain(tx, families.handleBatch('family', orphan)), violation);
+      const afterBackoff = { now: new Date(Date.now() + 3_600_000) };
+      await assert.rejects(drain(tx, families.handleBatch('family', orphan), afterBackoff), violation);
       const learns = (tx, { attempt }) => (attempt === 1 ? orphan(tx) : tx.query('SELECT'));
       assert.equal(await drain(tx, families.handle('learns', learns), { retry: true }), 2);
     }));

@@ -55,13 +55,26 @@ test('drain follows patterns, follow-ups and times', async () => {
   await transaction(pool, async (tx) => {
     await enqueue(tx, [{ payload: 'later', notBefore: now }, { payload: 'a' }, { topic: 'd.a.b' }, { topic: 'dxa' }, { expires: new Date(1000) }]
       .map((m) => ({ topic: 'd.a', payload: 'never', ...m })));
-    await assert.rejects(drain(tx, { ...handlers[0], handler: () => Promise.reject(failure) }), failure);
+    await assert.rejects(drain(tx, { ...handlers[0], name: 'failing', handler: () => Promise.reject(failure) }), failure);
     await assert.rejects(drain(tx, handlers, { comitted: true }), /no option comitted/);
     assert.deepEqual([await drain(tx, handlers), await drain(tx, handlers), await drain(tx, handlers, { now })], [2, 0, 2]);
   });
   await send('d.b', 'b', 'c');
   assert.equal(await transaction(pool, (tx) => drain(tx, handlers, { committed: true })), 4);
   assert.deepEqual(await effects('e.f.g'), ['a', 'later', 'b', 'c']);
+});
+
+test('in drain, a raw handler snoozes, waits after an error and times out as a typed one does', async () => {
+  const steps = [() => Promise.reject(new Snooze(1)), () => Promise.reject(failure), (signal) => new Promise((resolve) => (signal.onabort = resolve))];
+  const raw = { name: 'raw', topics: ['raw'], timeoutSeconds: 0.001, handler: (tx, m, { signal }) => steps.shift()(signal) };
+  const inHours = (hours) => ({ now: new Date(Date.now() + hours * 3_600_000) });
+  await transaction(pool, async (tx) => {
+    await enqueue(tx, { topic: 'raw', payload: '' });
+    assert.equal(await drain(tx, raw), 0);
+    await assert.rejects(drain(tx, raw, inHours(1)), failure);
+    assert.equal(await drain(tx, raw), 0);
+    await assert.rejects(drain(tx, raw, inHours(2)), /took longer than/);
+  });
 });
 
 test('drain starts each call with the context of the test', async () => {
