@@ -17,14 +17,6 @@ type Reshardable[Store any] interface {
 	Resharder() Store
 }
 
-// Vacuumer is an optional interface of an erasure.Store whose file keeps deleted data. "postrider erase" asks for it.
-type Vacuumer interface {
-	// Renumbered returns the tables whose rowids a rewrite of the file would change.
-	Renumbered(ctx context.Context) ([]string, error)
-	// Vacuum rewrites the file without that data. It fails if there is such a table.
-	Vacuum(ctx context.Context) error
-}
-
 // TopicHistory reports whether a route has, or may have had, a message's topic at any time since the
 // message was enqueued.
 type TopicHistory func(shard int, seq int64, topic string) bool

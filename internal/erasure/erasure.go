@@ -106,7 +106,22 @@ type Store interface {
 	Finish(ctx context.Context, key string, entry *admin.Entry) error
 	// Adopted returns the names of the adopted tables.
 	Adopted(ctx context.Context) ([]string, error)
+	// PlanVacuum reports whether erased data stays in a file until Vacuum, and returns the tables whose rowids that would change.
+	PlanVacuum(ctx context.Context) (needed bool, renumbered []string, err error)
+	// Vacuum rewrites the file without the erased data. It fails if that would change rowids.
+	Vacuum(ctx context.Context) error
 }
+
+// NoFile has the Store's methods for a database whose server manages the files.
+type NoFile struct{}
+
+// PlanVacuum implements Store.
+func (NoFile) PlanVacuum(context.Context) (needed bool, renumbered []string, err error) {
+	return false, nil, nil
+}
+
+// Vacuum implements Store.
+func (NoFile) Vacuum(context.Context) error { return nil }
 
 // Plan is the messages that fit a selection. It takes 32 bytes per message.
 type Plan struct {

@@ -74,9 +74,12 @@ const (
 const eraseLockWait = 3 * time.Second
 
 // Eraser returns the operations behind `postrider erase`. Applications do not need it.
-func (a *Admin) Eraser() erasure.Store { return eraser{a} }
+func (a *Admin) Eraser() erasure.Store { return eraser{Admin: a} }
 
-type eraser struct{ *Admin }
+type eraser struct {
+	*Admin
+	erasure.NoFile
+}
 
 func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p erasure.Page, err error) {
 	err = pgtx.Run(ctx, e.db, pgtx.Read, pgtx.Patience, func(tx pgx.Tx) error {

@@ -22,7 +22,7 @@ import (
 // transaction that wrote the row here, but only its low 32 bits (PostgreSQL documentation, "System
 // Columns").
 
-// The cursor's column restored exists for compatibility. Only the repairs below still read it, and reset it.
+// Earlier releases have set the cursor's column restored. The repairs below read it, and reset it.
 
 const (
 	nextXidSQL = `pg_snapshot_xmax(pg_current_snapshot())`

@@ -55,20 +55,20 @@ const renumberedSQL = `SELECT json_group_array(name) FROM sqlite_schema AS t
 		AND NOT EXISTS (SELECT 1 FROM pragma_index_list(t.name))
 		AND NOT EXISTS (SELECT 1 FROM pragma_table_info(t.name) WHERE pk)`
 
-// Renumbered implements contract.Vacuumer.
-func (e eraser) Renumbered(ctx context.Context) (tables []string, err error) {
+// PlanVacuum implements erasure.Store.
+func (e eraser) PlanVacuum(ctx context.Context) (needed bool, renumbered []string, err error) {
 	var list []byte
 	if err := e.db.QueryRowContext(ctx, renumberedSQL).Scan(&list); err != nil {
-		return nil, fmt.Errorf("list the tables without an index: %w", err)
+		return true, nil, fmt.Errorf("list the tables without an index: %w", err)
 	}
-	err = json.Unmarshal(list, &tables)
-	return tables, err
+	err = json.Unmarshal(list, &renumbered)
+	return true, renumbered, err
 }
 
 // Vacuum writes the file anew and empties its write-ahead log. Until then, both keep old versions of
 // rows. The pragma secure_delete would miss those that other connections have left.
 func (e eraser) Vacuum(ctx context.Context) error {
-	if tables, err := e.Renumbered(ctx); err != nil {
+	if _, tables, err := e.PlanVacuum(ctx); err != nil {
 		return err
 	} else if len(tables) > 0 { // created during the erasure
 		return fmt.Errorf("VACUUM would change the rowids of table %q", tables[0])

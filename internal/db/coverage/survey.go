@@ -137,7 +137,7 @@ func Survey(ctx context.Context, t Tables, shard int) (more bool, err error) {
 	if len(left) > 0 {
 		next.To = left[0][0] - 1
 	}
-	// A message may still appear in a gap, and an older relay may still pass over one that is owed.
+	// A message may still appear in a gap, and one that is owed has no outcome yet.
 	undecided := Between(0, End).Minus(seen)
 	for c, debts := range s.debts {
 		undecided = undecided.Union(debts.numbers().Intersect(c.open))

@@ -8,8 +8,7 @@ import (
 )
 
 // Each number of shards that an outbox has had is recorded in the name of a type. Unlike the table meta, types are
-// visible to every role, and survive a schema-only dump. There is only one type key_of_N_shards, because producers
-// up to version 0.6.0 require that.
+// visible to every role, and survive a schema-only dump. Only the first has the name key_of_N_shards.
 
 // FirstType returns the name of the type that records the number with which an outbox was created.
 func FirstType(shards int) string { return fmt.Sprintf("key_of_%d_shards", shards) }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/internal/text/adminview"
@@ -159,18 +158,15 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	if result.NotReached, err = notReached(ctx, store, o.config); err != nil {
 		return nil, err
 	}
-	if file, ok := store.(contract.Vacuumer); ok {
-		err = e.planVacuum(ctx, file, result)
-	}
-	return plan, err
+	return plan, e.planVacuum(ctx, store, result)
 }
 
 // planVacuum decides whether the file is vacuumed. Other tables must keep their rowids, because the
 // application or a full-text index may refer to them.
-func (e *eraseCommand) planVacuum(ctx context.Context, file contract.Vacuumer, result *eraseResult) error {
-	tables, err := file.Renumbered(ctx)
+func (e *eraseCommand) planVacuum(ctx context.Context, store erasure.Store, result *eraseResult) error {
+	needed, tables, err := store.PlanVacuum(ctx)
 	switch {
-	case err != nil:
+	case err != nil || !needed:
 		return err
 	case len(tables) > 0:
 		result.NotReached = append(result.NotReached, "the free space of the file, because VACUUM would change the rowids of these tables: "+
@@ -213,9 +209,9 @@ func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store
 		}
 	}
 	entry, err := plan.Run(ctx, options)
-	if file, ok := store.(contract.Vacuumer); ok && err == nil && result.Vacuum {
+	if err == nil && result.Vacuum {
 		line.show("vacuuming the file")
-		err = file.Vacuum(ctx)
+		err = store.Vacuum(ctx)
 	}
 	result.count(plan) // timers may have become messages
 	result.TimersErased = result.timers.Deleted

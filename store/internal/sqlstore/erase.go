@@ -62,9 +62,12 @@ const (
 )
 
 // Eraser returns what 'postrider erase' needs. It is not for other programs.
-func (a *Admin) Eraser() erasure.Store { return eraser{a} }
+func (a *Admin) Eraser() erasure.Store { return eraser{Admin: a} }
 
-type eraser struct{ *Admin }
+type eraser struct {
+	*Admin
+	erasure.NoFile
+}
 
 func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p erasure.Page, err error) {
 	takes, err := relay.Matcher(s.Patterns())
