@@ -30,7 +30,7 @@ func TestAServerThatCanDecodeGetsTheNoticeOfNewTopics(t *testing.T) {
 		config := direct.Config()
 		config.ConnConfig.RuntimeParams["search_path"] = "posing, pg_catalog"
 		pool := mustAnswer[*pgxpool.Pool](t)(pgxpool.NewWithConfig(t.Context(), config))
-		err := pgstore.Coverage(pool, "").(coverage.Tables).Write(t.Context(), func(w coverage.Writer) error {
+		err := pgstore.Coverage(pool, "").Write(t.Context(), func(w coverage.Writer) error {
 			return w.Outdate(t.Context(), &coverage.Cursor{Route: "r"})
 		})
 		pool.Close()

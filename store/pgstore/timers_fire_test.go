@@ -18,7 +18,7 @@ import (
 )
 
 func newFirer(db pgstore.DB, schema pgstore.Schema) timers.Firer {
-	return pgstore.TimerFirer(db, schema).(timers.Firer)
+	return pgstore.TimerFirer(db, schema)
 }
 
 func timerTable(db pgstore.DB) timers.Table[admin.Entry] {
