@@ -136,6 +136,9 @@ func (f *file) syntax(err error, data []byte) {
 			}
 			return "…"
 		})
+		if strings.Contains(what, "unknown anchor") {
+			what = "unknown anchor" // the name may have quotation marks of its own
+		}
 		if bad.ContextMsg != "" && bad.ContextMark.Line > 0 && bad.ContextMark.Line < at.line {
 			what += " " + bad.ContextMsg + " that begins in line " + strconv.Itoa(bad.ContextMark.Line)
 		}

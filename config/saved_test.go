@@ -87,3 +87,12 @@ func TestANoBreakSpaceInPlaceOfEachSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestASecretThatLooksLikeAnAliasIsNotShown(t *testing.T) {
+	for _, secret := range []string{"*x'Zq7", "*Zq-"} {
+		_, err := loadPlain(Input{ReadFile: files(map[string]string{DefaultFile: "dashboard:\n  token: " + secret + "\n"})})
+		if err == nil || strings.Contains(err.Error(), "Zq") || !strings.Contains(err.Error(), "starts with *") {
+			t.Errorf("%s: %v", secret, err)
+		}
+	}
+}
