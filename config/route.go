@@ -306,8 +306,8 @@ func (l *loader) topic(v value) string {
 		l.bad(v, fmt.Sprintf("has more than %d bytes: no topic is that long", outbox.MaxTopic), "write a shorter pattern")
 	case !utf8.ValidString(t) || strings.ContainsRune(t, 0):
 		l.bad(v, "is not valid text", "write a topic's name")
-	case strings.ContainsFunc(t, falseBlank):
-		r, _ := utf8.DecodeRuneInString(t[strings.IndexFunc(t, falseBlank):])
+	case strings.ContainsFunc(t, hidesInTopic):
+		r, _ := utf8.DecodeRuneInString(t[strings.IndexFunc(t, hidesInTopic):])
 		l.bad(v, blankName(r), "remove it or write a normal space; if the topic really has it, write * in its place")
 	case strings.Contains(t, "***"):
 		l.bad(v, quote(v.shown)+" has three stars in a row", patterns)
@@ -322,6 +322,10 @@ func (l *loader) topic(v value) string {
 	}
 	return t
 }
+
+// hidesInTopic reports characters that nobody notices inside a topic. The ideographic space is not one of them: it is
+// wide, and Japanese keyboards type it.
+func hidesInTopic(r rune) bool { return falseBlank(r) && r != '\u3000' }
 
 // tenantHeader reads a header name, and reports one that no message can have.
 func (l *loader) tenantHeader(v value) string {

@@ -96,3 +96,12 @@ func TestASecretThatLooksLikeAnAliasIsNotShown(t *testing.T) {
 		}
 	}
 }
+
+func TestTopicsOfOtherScripts(t *testing.T) {
+	for _, topic := range []string{"注文\u3000作成", "می\u200cخواهم", "👩\u200d💻", "l’ordre"} {
+		c, err := loadPlain(Input{ReadFile: files(map[string]string{DefaultFile: strings.Replace(typed, "[orders,", "["+topic+",", 1)})})
+		if err != nil || c.Routes[0].Topics[0] != topic {
+			t.Errorf("%q: %v", topic, err)
+		}
+	}
+}
