@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
@@ -26,7 +27,10 @@ import (
 // parseLines reads JSON objects, one for each message. An object may span several lines, as jq
 // prints it. defaults has the values of the flags. The error continues the name of the input.
 func parseLines(in io.Reader, defaults draft, now time.Time, add func(outbox.Message) error) error {
-	window := &textWindow{in: transform.NewReader(in, unicode.BOMOverride(transform.Nop))}
+	window, err := newTextWindow(in)
+	if err != nil {
+		return err
+	}
 	for {
 		if err := window.skipSpace(); err != nil || len(window.text) == 0 {
 			return err
@@ -50,7 +54,7 @@ func parseLines(in io.Reader, defaults draft, now time.Time, add func(outbox.Mes
 
 // parseLine reads the message at the start of text, and returns how many bytes it has there.
 func parseLine(text []byte, d draft, now time.Time) (m outbox.Message, size int, err error) {
-	const example = `write UTF-8 with one object on each line, such as {"topic":"orders","payload":{"total":12}}`
+	const example = `write one object on each line, such as {"topic":"orders","payload":{"total":12}}`
 	var line json.RawMessage
 	switch err := json.NewDecoder(bytes.NewReader(text)).Decode(&line); {
 	case err != nil:
@@ -109,8 +113,6 @@ func (d *draft) setFields(fields map[string]json.RawMessage) (err error) {
 		switch value := fields[name]; {
 		case name == "key" && integer.Match(value):
 			d.Key = string(value)
-		case (name == "topic" || name == "key") && !d.printed && hasInvisibleEnd(value):
-			err = fmt.Errorf(`%.80q begins or ends with an invisible character: remove it, or write it as an escape such as \u00a0`, bytes.Trim(value, `"`))
 		case into[name] != nil:
 			*into[name], err = stringOf(value)
 		case name == "headers":
@@ -125,12 +127,6 @@ func (d *draft) setFields(fields map[string]json.RawMessage) (err error) {
 		}
 	}
 	return nil
-}
-
-// hasInvisibleEnd reports whether a JSON string has an invisible character, other than a space or an escape, at an end.
-func hasInvisibleEnd(value json.RawMessage) bool {
-	text := strings.Trim(string(value), `" `)
-	return text != clean.Trim(text)
 }
 
 func (d *draft) addHeaders(object json.RawMessage) error {
@@ -240,6 +236,21 @@ type textWindow struct {
 	text     []byte
 	complete bool // the input has ended
 	lfs, crs int  // line ends before text
+}
+
+// newTextWindow accepts the same encodings as clean.Text.
+func newTextWindow(in io.Reader) (*textWindow, error) {
+	buffered := bufio.NewReader(in)
+	start, err := buffered.Peek(2)
+	if errors.Is(err, io.EOF) {
+		return &textWindow{text: start, complete: true}, nil
+	} else if err != nil {
+		return nil, fmt.Errorf("cannot be read: %w", err)
+	}
+	if _, err := clean.Text(start); err != nil {
+		return nil, err
+	}
+	return &textWindow{in: transform.NewReader(buffered, unicode.BOMOverride(transform.Nop))}, nil
 }
 
 // grow at least doubles the text, up to maxLine, so a long line is scanned only a few times.

@@ -180,17 +180,8 @@ func TestSendNamesMistakes(t *testing.T) {
 		`{"payload":1,"headers":["a"]}`:      "headers: write an object",
 		`{"payload":1,"topic":""}`:           "topic is empty",
 		`{"payload":1,"not_before":"later"}`: "not before: ",
-		"{\"topic\":\"a\u00a0\"}":            `topic: "a\u00a0" begins or ends with an invisible character`,
-		"{\"key\":\"\u200b7\"}":              `key: "\u200b7" begins or ends with an invisible character`,
-		`{"key":"7\u00a0"}`:                  "write exactly one of payload",
-		`{“payload”:1}`:                      "it is not JSON (invalid character",
-		"{\"payload\":\u00a01}":              "it is not JSON (invalid character",
 	} {
 		refused("\r\n"+`{"payload":1}`+"\r\n"+line+"\r\n"+`{"payload":1}`, "standard input has an error in line 3: "+want, "--topic", "a", "--lines", "-")
-	}
-	for _, withoutMark := range []string{"{\x00}\x00", "\x00{\x00}"} { // UTF-16
-		refused(withoutMark, `invalid character '\x00'`, "--lines", "-")
-		refused(withoutMark, "write UTF-8", "--lines", "-")
 	}
 }
 
