@@ -114,17 +114,17 @@ func (q *sendQueue) take(l *line, i int) *item {
 // l, and may be larger. For the rest, the flows of its class take turns. A message that has expired or was discarded
 // while it waited is ended and not returned. A later message that begins a run is left for the next call.
 // Requires route.mu.
-func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
+func (q *sendQueue) pull(l *line, n int, bytes int64) []*item {
 	class := l.Flow().Class
 	ready := q.lines.Len(class)
 	items := make([]*item, 0, min(n, ready))
 	for ; len(items) < n && l != nil; l = q.lines.Next(class) {
 		it := l.Items()[0]
 		bytes -= it.size
-		if len(items) > 0 && (bytes < 0 || q.runLength(it, ready, now) > 0) {
+		if len(items) > 0 && (bytes < 0 || q.runLength(it, ready) > 0) {
 			break
 		}
-		ended := q.w.endIfObsolete(q.take(l, 0), now)
+		ended := q.w.endIfObsolete(q.take(l, 0))
 		if !ended {
 			items = append(items, it)
 		}
@@ -133,9 +133,9 @@ func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
 }
 
 // pullAt takes one message. If it has expired or was discarded, it is ended, and none is returned. Requires route.mu.
-func (q *sendQueue) pullAt(l *line, i int, now time.Time) []*item {
+func (q *sendQueue) pullAt(l *line, i int) []*item {
 	it := q.take(l, i)
-	ended := q.w.endIfObsolete(it, now)
+	ended := q.w.endIfObsolete(it)
 	if ended {
 		return nil
 	}

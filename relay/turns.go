@@ -109,19 +109,19 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 		b := batch{flow: l.Flow()}
 		switch {
 		case b.flow == suspects:
-			b.items = q.pullAt(l, 0, now)
+			b.items = q.pullAt(l, 0)
 		case b.flow.Class == schedule.Demoted && open.backlogProbe:
 			at := d.backlogProbeLocation(b.flow, now)
 			q = at.line.Shard()
 			b.probesBacklog = true
-			b.items = q.pullAt(at.line, at.index, now)
+			b.items = q.pullAt(at.line, at.index)
 		case d.takesBatches(b.flow.Class):
-			b.items = q.pullBatch(l, now)
+			b.items = q.pullBatch(l)
 		default:
-			b.items = q.pullRun(l, now)
+			b.items = q.pullRun(l)
 			b.run = len(b.items) > 0
 			if !b.run {
-				b.items = q.pull(l, most, bytes, now)
+				b.items = q.pull(l, most, bytes)
 			}
 		}
 		if len(b.items) > 0 {

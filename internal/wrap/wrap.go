@@ -45,7 +45,7 @@ func (f *fencer) Fence(route string, shard int) (outbox.Publisher, func()) {
 	return &publisher{p, f.around}, end
 }
 
-// As finds an optional interface of a store, lease or publisher, or of one that it wraps. A plain
+// As finds an optional interface of a publisher, or of one that it wraps. A plain
 // type assertion would not look behind a wrapper.
 func As[T, W any](w W) (able T, ok bool) {
 	for {
