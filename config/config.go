@@ -180,6 +180,8 @@ type Input struct {
 	// ReadFile reads the YAML file and the files with secrets. The default is nil: Load
 	// reads them from the disk.
 	ReadFile func(name string) ([]byte, error)
+	// Generated means that a program has written the file, so odd characters in its topics are no typing mistakes.
+	Generated bool
 	// Database makes the database setting required.
 	Database bool
 	// Fleet means that the caller can work on several databases. Otherwise the setting database

@@ -296,7 +296,7 @@ func (l *loader) checkRoute(to value, rt *Route) {
 
 func (l *loader) topic(v value) string {
 	// Straight quotation marks may be part of a topic in the file, but not of one in a variable.
-	v.literal = v.tag != "" && !strings.ContainsAny(v.text, "“‘")
+	v.literal = v.tag != "" && (l.in.Generated || !strings.ContainsAny(v.text, "“‘"))
 	t := l.str(v.needed(), "", `a topic such as orders, or a pattern such as "billing.*"`)
 	const patterns = "* matches any text within one part, ** matches the whole rest"
 	switch {
@@ -306,7 +306,7 @@ func (l *loader) topic(v value) string {
 		l.bad(v, fmt.Sprintf("has more than %d bytes: no topic is that long", outbox.MaxTopic), "write a shorter pattern")
 	case !utf8.ValidString(t) || strings.ContainsRune(t, 0):
 		l.bad(v, "is not valid text", "write a topic's name")
-	case strings.ContainsFunc(t, hidesInTopic):
+	case !l.in.Generated && strings.ContainsFunc(t, hidesInTopic):
 		r, _ := utf8.DecodeRuneInString(t[strings.IndexFunc(t, hidesInTopic):])
 		l.bad(v, blankName(r), "remove it or write a normal space; if the topic really has it, write * in its place")
 	case strings.Contains(t, "***"):
