@@ -42,10 +42,10 @@ func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 		db := released(t, version, kind)
 		handle := connect(t, db)
 		tables, due, later, atOnce := "postrider_", "due", "9000000000000000", "0"
-		join := "INSERT INTO postrider_member (owner, routes, joined, expires) VALUES ('alive', '[]', 0, " + later + ")"
+		join := "INSERT INTO postrider_member (owner, routes, joined, expires) VALUES ('killed', '[]', 0, " + later + ")"
 		if kind == "postgres" {
 			tables, due, later, atOnce = "postrider.", "due_at", "'2200-01-01'", "'-infinity'"
-			join = "INSERT INTO postrider.member (owner, routes, expires) VALUES ('alive', '{}', " + later + ")"
+			join = "INSERT INTO postrider.member (owner, routes, expires) VALUES ('killed', '{}', " + later + ")"
 		}
 		parked := tables + "parked"
 		column(t, handle, join)
@@ -59,8 +59,7 @@ func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 		pending := ", state = 'pending', " + due + " = " + later
 		mark("gone", "failed", "")
 		mark("gone", "discarded", "")
-		mark("alive", "scheduled", pending)
-		left := mark("gone", "scheduled", pending)
+		left := mark("killed", "scheduled", pending) // its entry on the roster has not expired yet
 
 		others, itself := "SELECT * FROM "+parked+" WHERE arrival <> "+left, "SELECT state, attempts, error, closes FROM "+parked+" WHERE arrival = "+left
 		othersBefore, itselfBefore := column(t, handle, others), column(t, handle, itself)

@@ -1,8 +1,7 @@
 -- postrider:compatible_from 1
 
 -- A stopping relay of 0.6.0 has parked the first message of each key in its running calls until the end of its
--- drain, which may be hours away. They become due, unless that relay is still on the roster. Their followers are
--- blocked, and need no change.
+-- drain, which may be hours away. They become due. Their followers are blocked, and need no change.
 --
 -- An UPDATE would lock every row that it reads. So a query finds the rows, and builds conditions for their keys.
 SET @postrider_concat = @@group_concat_max_len, group_concat_max_len = 16777216;
@@ -12,8 +11,6 @@ FROM (SELECT CONCAT('route = 0x', HEX(c.route), ' AND shard = ', c.shard) AS of_
 	FROM postrider_cursor AS c STRAIGHT_JOIN postrider_parked AS p FORCE INDEX (by_state)
 		ON p.route = c.route AND p.shard = c.shard AND p.state = 'pending'
 	WHERE p.due > UNIX_TIMESTAMP() * 1000000 AND LOCATE('its handler was still running when relay "', p.error) = 1
-		AND NOT EXISTS (SELECT 1 FROM postrider_member AS m
-			WHERE m.expires > UNIX_TIMESTAMP() * 1000000 AND LOCATE(CONCAT('"', m.owner, '" stopped'), p.error))
 	GROUP BY c.route, c.shard) AS found;
 SET group_concat_max_len = @postrider_concat;
 

@@ -3,8 +3,8 @@
 -- Relays of 0.6.0 and earlier cannot work beside this version. This migration locks no table, and can run again.
 
 -- A stopping relay of 0.6.0 has parked the first message of each key in its running calls until the end of its
--- drain, which may be hours away. They become due, unless that relay is still on the roster. Their followers are
--- blocked, and need no change. A row that is not due is in no lease's memory. Cursors are locked first, as always.
+-- drain, which may be hours away. They become due. Their followers are blocked, and need no change.
+-- A row that is not due is in no lease's memory. Cursors are locked first, as always.
 DO $calls$
 DECLARE
 	one record;
@@ -12,8 +12,6 @@ BEGIN
 	FOR one IN
 		SELECT route, shard, pg_catalog.array_agg(seq) AS seqs, error FROM {{.Schema}}.parked
 		WHERE state = 'pending' AND due_at > pg_catalog.now() AND pg_catalog.starts_with(error, 'its handler was still running when relay "')
-			AND NOT EXISTS (SELECT FROM {{.Schema}}.member AS m
-				WHERE m.expires > pg_catalog.now() AND pg_catalog.strpos(error, '"' || m.owner || '" stopped') > 0)
 		GROUP BY route, shard, error ORDER BY route, shard
 	LOOP
 		PERFORM FROM {{.Schema}}.cursor WHERE route = one.route AND shard = one.shard FOR UPDATE;
