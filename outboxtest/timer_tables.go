@@ -62,7 +62,7 @@ type postgresTimers struct {
 
 func (p postgresTimers) timers(ctx context.Context) ([]timers.Timer, error) {
 	table := p.schema.Table("timer")
-	readable := fmt.Sprintf(`SELECT has_table_privilege(convert_from(decode('%x', 'hex'), 'UTF8'), 'SELECT')`, table)
+	readable := fmt.Sprintf(`SELECT has_table_privilege(to_regclass(convert_from(decode('%x', 'hex'), 'UTF8')), 'SELECT') IS TRUE`, table)
 	return p.query.timers(ctx, readable, `SELECT id, key, topic, type, not_before, latest, expires FROM `+table+` ORDER BY created_at`)
 }
 
