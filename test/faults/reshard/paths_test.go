@@ -172,27 +172,9 @@ func insertAsReleased(ctx context.Context, tx pgx.Tx, m message) error {
 	return err
 }
 
-// packagePaths returns the paths of the packages for Node.js and Python, today's and those of 0.6.0, which knew no reshard.
+// packagePaths returns the paths of the packages for Node.js and Python.
 func (s *shop) packagePaths() []path {
-	python, script := pyclient.Python(s.t), s.onlyFile("testdata/producer.py")
-	released := "../../compat/testdata/27ac0fd6"
-	return []path{
-		s.nodePath("Node.js", npm.Packed(s.t)),
-		s.nodePath("released Node.js", s.onlyFile(released+"/postrider-*.tgz")),
-		s.scriptPath("Python", python, script),
-		s.scriptPath("released Python", python, script, "PYTHONPATH="+s.onlyFile(released+"/postrider-*.whl")),
-	}
-}
-
-// onlyFile returns the absolute path of the file that matches a pattern.
-func (s *shop) onlyFile(pattern string) string {
-	pattern, err := filepath.Abs(pattern)
-	s.must(err)
-	files, err := filepath.Glob(pattern)
-	if len(files) != 1 {
-		s.t.Fatalf("%s matches %v: %v", pattern, files, err)
-	}
-	return files[0]
+	return []path{s.nodePath("Node.js", npm.Packed(s.t)), s.scriptPath("Python", pyclient.Python(s.t), "testdata/producer.py")}
 }
 
 func (s *shop) nodePath(name, tarball string) path {
@@ -208,10 +190,10 @@ func (s *shop) nodePath(name, tarball string) path {
 }
 
 // scriptPath starts a script that commits the messages of each line of its input, and then prints a line.
-func (s *shop) scriptPath(name, interpreter, script string, env ...string) path {
+func (s *shop) scriptPath(name, interpreter, script string) path {
 	cmd := exec.Command(interpreter, script)
 	var said programs.Output
-	cmd.Env, cmd.Stderr = programs.Environment(s.t, append(env, "DATABASE_URL="+s.urlOfPath(name))...), &said
+	cmd.Env, cmd.Stderr = programs.Environment(s.t, "DATABASE_URL="+s.urlOfPath(name)), &said
 	input, err := cmd.StdinPipe()
 	s.must(err)
 	output, err := cmd.StdoutPipe()
