@@ -81,7 +81,7 @@ func TestAWorkerOnTablesThatLackMigrations(t *testing.T) {
 			if err = cmp.Or(err, worker.Start()); err != nil {
 				t.Fatal(err)
 			}
-			_, err = fmt.Fprintf(parent, `{"type":"start","protocol":1,"database_url":%q,"handlers":[{"name":"new","topics":["orders"]}],"wait":%t}`+"\n", db, wait)
+			_, err = fmt.Fprintf(parent, `{"type":"start","database_url":%q,"handlers":[{"name":"new","topics":["orders"]}],"wait":%t}`+"\n", db, wait)
 			if err != nil {
 				t.Error(err)
 			}
