@@ -70,13 +70,11 @@ func TestAWorkerOnTablesThatLackMigrations(t *testing.T) {
 	only(t, latest, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		before := rowsByQuery(t, db)
-		_, build, _ := programs.Run(t, programs.Environment(t), programs.Postrider, "version")
-		release := strings.TrimPrefix(strings.Fields(build)[1], "v")
 		for _, wait := range []bool{false, true} {
 			ctx, stop := context.WithCancel(t.Context())
 			var said programs.Output
 			worker := exec.CommandContext(ctx, programs.Path(programs.Postrider), "worker")
-			worker.Env, worker.Stdout, worker.Stderr = programs.Environment(t, "POSTRIDER_PACKAGE_VERSION="+release), &said, &said
+			worker.Env, worker.Stdout, worker.Stderr = programs.Environment(t, "POSTRIDER_PACKAGE_VERSION="+programs.Release(t)), &said, &said
 			parent, err := worker.StdinPipe()
 			if err = cmp.Or(err, worker.Start()); err != nil {
 				t.Fatal(err)
