@@ -47,7 +47,7 @@ type entry struct {
 	isChanged bool
 }
 
-// Limit sets the limits of relay.Lease.
+// Limit sets the limits of relay.Lease's LimitParked.
 func (p *Parked) Limit(messages, calls int) { p.limit, p.calls = max(messages, 1), max(calls, 1) }
 
 // Window returns the room of a band that is alone, and the limit of one read. It has two messages for
