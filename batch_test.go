@@ -186,7 +186,7 @@ func TestAPoisonMessageFailsAlone(t *testing.T) {
 			}
 		}
 		return nil
-	}))
+	}, postrider.HandlerOptions{OnFailure: "release"}))
 	f.awaitOutcomes(w, 4, 1)
 	f.wantEffects("stats", "1 2 3 4")
 	f.awaitLog("a batch failed, and is split")

@@ -74,7 +74,7 @@ type HandlerOptions struct {
 	TotalRate float64
 	// Order is "key", the default, or "none", which lets the messages of a key overtake each other.
 	Order relay.Order
-	// OnFailure is "release", the default, or "hold", with which a failed message blocks its key.
+	// OnFailure is "hold", the default, with which a failed message blocks its key until an operator acts, or "release".
 	OnFailure relay.OnFailure
 	// Start says where a new handler begins: at the "beginning", the default, or "now".
 	Start relay.Start

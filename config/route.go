@@ -65,7 +65,7 @@ func (l *loader) routes(c *Config, leaseAt value) {
 
 func newRoute(at string) Route {
 	return Route{
-		Start: string(relay.StartBeginning), Order: string(relay.OrderKey), Encoding: "raw", OnFailure: string(relay.Release),
+		Start: string(relay.StartBeginning), Order: string(relay.OrderKey), Encoding: "raw", OnFailure: string(relay.Hold),
 		Retry: Retry{
 			MaxAttempts: relay.DefaultMaxAttempts, Initial: relay.DefaultRetryInitial, Factor: relay.DefaultRetryFactor,
 			Max: relay.DefaultRetryMax, Jitter: relay.DefaultRetryJitter,
@@ -128,7 +128,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		{key: "retry", node: func(n *yaml.Node, setting string) { f.mapping(n, setting, retry) }},
 		{key: "large_payloads", node: func(n *yaml.Node, setting string) { rt.LargePayloads = l.largePayloads(n, setting) }},
 		{key: "consumers", node: func(n *yaml.Node, setting string) { consumers = func() { l.consumers(n, setting, &rt) } }},
-		set("on_failure", func(v value) { rt.OnFailure = l.choice(v, rt.OnFailure, "release", "hold") }),
+		set("on_failure", func(v value) { rt.OnFailure = l.choice(v, rt.OnFailure, "hold", "release") }),
 		set("inbox_retention", func(v value) { rt.InboxRetention = l.kept(v, relay.Keep, "0s if not all consumers have an inbox") }),
 		set("rate", func(v value) { rt.Rate = l.float(v, 0, 0, 1e9) }),
 		set("total_rate", func(v value) { rt.TotalRate = l.float(v, 0, 0, 1e9) }),

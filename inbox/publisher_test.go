@@ -154,7 +154,7 @@ func TestHandlersRunSideBySide(t *testing.T) {
 	})
 }
 
-// A failure is rolled back and tried again with backoff. Then the message fails, until an operator retries it.
+// A failure is rolled back and tried again with backoff. Then the message fails, and its key waits until an operator retries it.
 func TestHandlerThatFails(t *testing.T) {
 	for text, fail := range map[string]func(context.Context) error{
 		"no such customer":            func(context.Context) error { return errors.New("no such customer") },
@@ -177,15 +177,15 @@ func TestHandlerThatFails(t *testing.T) {
 				s.enqueue("a1", "a2", "b1")
 				s.after(20*time.Second, "invoices", "b1")
 				s.counts(1, 2, 0)
-				s.after(20*time.Second, "invoices", "a2 b1")
-				s.counts(2, 2, 1)
+				s.after(20*time.Second, "invoices", "b1")
+				s.counts(1, 2, 1)
 				page, err := s.admin.List(s.Context(), admin.Query{Filter: admin.Filter{States: []outbox.State{outbox.StateFailed}, Error: text}})
 				if s.must(err); len(page.Messages) != 1 {
 					s.Errorf("%d failed messages have this error, want 1", len(page.Messages))
 				}
 				mended.Store(true)
 				s.act(admin.Retry)
-				s.after(5*time.Second, "invoices", "a2 a1 b1")
+				s.after(5*time.Second, "invoices", "a1 a2 b1")
 			})
 		})
 	}

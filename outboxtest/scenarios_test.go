@@ -97,14 +97,14 @@ var scenarios = []scenario{
 		steps:    afterDelays(60, 180, 200),
 	},
 	{
-		name:     "the last attempt releases the key",
-		options:  options{MaxAttempts: 2},
+		name:     "with release, the last attempt frees the key",
+		options:  options{MaxAttempts: 2, OnFailure: "release"},
 		outcomes: errorsOf("a1", 3),
 		steps:    []step{enqueue("a1", "a2"), {Advance: 1}, {Advance: 10 * minute}},
 	},
 	{
-		name:     "a failed message can hold its key",
-		options:  options{MaxAttempts: 1, OnFailure: "hold"},
+		name:     "a failed message holds its key",
+		options:  options{MaxAttempts: 1},
 		outcomes: errorsOf("a1", 1),
 		steps:    []step{enqueue("a1", "a2", "b1"), enqueue("a3", "b2"), {Advance: 10 * minute}},
 	},
@@ -132,7 +132,7 @@ var scenarios = []scenario{
 	},
 	{
 		name:     "a batch that fails is split, and is never the last attempt",
-		options:  options{MaxAttempts: 1, BatchSize: 2},
+		options:  options{MaxAttempts: 1, BatchSize: 2, OnFailure: "release"},
 		outcomes: map[string][]string{"a1 a2": {"error"}, "a1": {"error"}},
 		steps:    []step{enqueue("a1", "a2"), enqueue("a3", "a4", "a5")},
 	},

@@ -99,9 +99,7 @@ func (o options) route(handler outbox.Publisher) relay.Route {
 	if o.Order == "none" {
 		route.Order = relay.OrderNone
 	}
-	if o.OnFailure == "hold" {
-		route.OnFailure = relay.Hold
-	}
+	route.OnFailure = relay.OnFailure(o.OnFailure)
 	return route
 }
 

@@ -188,7 +188,7 @@ func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
 		return
 	}
 	out.failures = append(out.failures, Failure{Handler: r.Name, Message: p.Message, Attempts: p.attempts, Err: err})
-	if r.OnFailure == relay.Hold {
+	if r.OnFailure != relay.Release {
 		p.state = holding
 		return
 	}

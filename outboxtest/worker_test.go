@@ -178,7 +178,7 @@ func TestWorkerReportsWhatProductionWouldDo(t *testing.T) {
 		outboxtest.NewWorker(t, pool, orders.HandleBatch("once", func(_ context.Context, _ pgx.Tx, ms []postrider.Received[int]) error {
 			last = append(last, ms[0].LastAttempt)
 			return errors.New("refused")
-		}, postrider.HandlerOptions{MaxAttempts: 1})).DeliverWithRetries()
+		}, postrider.HandlerOptions{MaxAttempts: 1, OnFailure: "release"})).DeliverWithRetries()
 		if got := fmt.Sprint(last); got != "[false true true]" {
 			t.Errorf("LastAttempt was %s", got)
 		}

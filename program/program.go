@@ -49,8 +49,7 @@ type Options struct {
 	// running call. The default is nil: the list never changes.
 	Reload func() (*config.Config, error)
 	// ChangeRoute is the flag --change-route. It allows changes to a stored route that are usually
-	// mistakes: replacing its destination with stdout:, or resetting its topics or on_failure: hold with
-	// the setting "to".
+	// mistakes: replacing its destination with stdout:, or resetting its topics with the setting "to".
 	ChangeRoute bool
 }
 

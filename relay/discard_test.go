@@ -81,6 +81,7 @@ func TestDiscardedMessageThatWaitsIsNotSent(t *testing.T) {
 					route.Rate = 0.2
 					ownKeys(t, store, 1, 2)
 				case "key":
+					route.OnFailure = relay.Release // so that both fail
 					numbers(t, store, 2, "k")
 				}
 				_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})

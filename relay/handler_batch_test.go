@@ -219,7 +219,7 @@ func TestFewCallsIsolateAPoisonMessage(t *testing.T) {
 	for name, keys := range map[string]int{"no keys": 0, "one key": 1} {
 		t.Run(name, func(t *testing.T) {
 			withBatchHandler(t, 100, func(f *batchFixture) {
-				f.route.Concurrency, f.route.Retry.MaxAttempts = 1, 1
+				f.route.Concurrency, f.route.Retry.MaxAttempts, f.route.OnFailure = 1, 1, relay.Release
 				f.onNumber(150, failing)
 				f.enqueue(300, keys)
 				f.runFor(time.Minute)
@@ -349,7 +349,7 @@ func TestCancelledBatchIsSplitUnderTheNextLease(t *testing.T) {
 func TestOverrunOfABatchSpendsOnlyTheSlowMessagesAttempts(t *testing.T) {
 	withBatchHandler(t, 10, func(f *batchFixture) {
 		store := &lockedStore{Store: f.store}
-		f.config.Store, f.route.Retry.MaxAttempts = store, 2
+		f.config.Store, f.route.Retry.MaxAttempts, f.route.OnFailure = store, 2, relay.Release
 		f.inbox.Pool = func() contract.HandlerPool { return contract.HandlerPool{ID: store, Connections: 1, Handlers: 1} }
 		f.onNumber(3, func(ctx context.Context) error {
 			store.locked.Store(true)

@@ -18,7 +18,7 @@ func (d *deployment) leaveToNext(old *deployedWorker) {
 }
 
 func TestLeftCallRecordsItsFailure(t *testing.T) {
-	for onFailure, want := range map[relay.OnFailure]string{"": "1 failed", relay.Hold: "1 failed, 2 blocked"} {
+	for onFailure, want := range map[relay.OnFailure]string{relay.Release: "1 failed", relay.Hold: "1 failed, 2 blocked"} {
 		withDeployment(t, 1, func(d *deployment) {
 			d.config.Drain, d.route.OnFailure = time.Hour, onFailure
 			d.slowKeys(time.Minute, outbox.Permanent(errTest))

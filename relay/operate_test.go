@@ -80,6 +80,7 @@ func TestOperatorUnderARunningRelay(t *testing.T) {
 		after     string
 		parked    string
 	}{
+		"default, retry":   {"", admin.Retry, "1", "1 2 3 4 5", ""},
 		"hold, retry":      {relay.Hold, admin.Retry, "1", "1 2 3 4 5", ""},
 		"hold, release":    {relay.Hold, admin.Release, "1", "1 3 4 5", "2 failed"},
 		"hold, discard":    {relay.Hold, admin.Discard, "1", "1 3 4 5", "2 discarded"},

@@ -184,7 +184,9 @@ func TestOneUnknownDestinationAmongMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, broker := memstore.New(memstore.Options{}), membroker.New()
 		faults := script{errors: map[string][]error{"50": times(100, outbox.Permanent(errors.New("no such queue")))}}
-		r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(&membroker.Publisher{Broker: broker, Before: faults.before})}})
+		route := orders(&membroker.Publisher{Broker: broker, Before: faults.before})
+		route.OnFailure = relay.Release
+		r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
 		numbers(t, store, 100, "a", "b", "c")
 		time.Sleep(time.Minute)
 		if err := stop(); err != nil {

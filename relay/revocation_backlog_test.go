@@ -80,7 +80,7 @@ func TestBatchTakesNoRunningMessageAlong(t *testing.T) {
 		d.send("other")
 		discardSeq(d.T, d.store, 3)
 		time.Sleep(time.Minute)
-		if calls, parked := len(d.callsWith(id)), parkedAs(d.store); calls != 1 || parked != "1 failed, 2 discarded" {
+		if calls, parked := len(d.callsWith(id)), parkedAs(d.store); calls != 1 || parked != "0 blocked, 1 failed, 2 discarded" {
 			d.Errorf("%d calls, and parked %q", calls, parked)
 		}
 	})

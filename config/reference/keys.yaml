@@ -84,8 +84,8 @@ routes:
     default: '`key`'
     description: '`key` preserves the order within each key.'
   - key: on_failure
-    default: '`release`'
-    description: Whether a failed (poison) message lets later messages of its key pass, or holds them until an operator acts.
+    default: '`hold`'
+    description: Whether a failed (poison) message holds the later messages of its key until an operator acts, or lets them pass.
   - key: tenant_header
     values: the name of a message header, in any case
     description: '[Schedules tenants fairly](../guide/fairness.md), preserving key order. Messages without the header form one tenant.'

@@ -18,8 +18,8 @@ export interface HandlerOptions {
   totalRate?: number;
   /** Whether messages with the same key keep their order. The default is 'key'. */
   order?: 'key' | 'none';
-  /** Whether a failed message lets later messages of its key pass. The default is 'release'. */
-  onFailure?: 'release' | 'hold';
+  /** Whether a failed message blocks the later messages of its key, or lets them pass. The default is 'hold'. */
+  onFailure?: 'hold' | 'release';
   /** Whether a new handler gets the stored messages too. The default is 'beginning'. */
   start?: 'beginning' | 'now';
   /** The header whose values take turns, so that one tenant cannot delay the others. */

@@ -54,7 +54,7 @@ export class Retries {
   admits(stored: Stored, now: Date): boolean {
     const { dueAt } = this.historyOf(stored);
     if (dueAt <= now.getTime()) return !this.blockedKeys.has(stored.message.key);
-    if (dueAt !== Infinity || this.route.on_failure === 'hold') this.block(stored);
+    if (dueAt !== Infinity || this.route.on_failure !== 'release') this.block(stored);
     return false;
   }
 

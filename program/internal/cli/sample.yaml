@@ -52,7 +52,7 @@ routes:
     start: beginning         # for a new route: beginning or now
     #continue: default       # continue from that route's position
     order: key               # key or none
-    on_failure: release      # release or hold later messages of the key
+    on_failure: hold         # hold or release later messages of the key
     #tenant_header: tenant   # fair scheduling by this header
     fair_queue: false        # standard SQS, SNS: the tenant is the group
     encoding: raw            # on AWS: raw, or base64 if not text

@@ -1,8 +1,8 @@
 // Package routeguard finds settings that would change a stored route by accident.
 //
 // There are two such accidents. A relay with the destination stdout: prints messages that the
-// route should send. A relay with --to sends all topics and holds no key, whatever the route did
-// before. All other changes are written in a settings file or name another broker, and are allowed.
+// route should send. A relay with --to sends all topics, whatever the route did before.
+// All other changes are written in a settings file or name another broker, and are allowed.
 // What the database does not know never counts against a relay.
 package routeguard
 
@@ -99,34 +99,32 @@ func elsewhere(r *admin.RouteStatus) string {
 // spareName returns a name for a route that prints: a new one, or one that has only printed so far.
 func spareName(s *admin.Status) string {
 	for name, n := "watch", 2; ; name, n = "watch-"+strconv.Itoa(n), n+1 {
-		if r := s.Route(name); r == nil || len(r.Destinations) > 0 && elsewhere(r) == "" && changes(r) == nil {
+		if r := s.Route(name); r == nil || len(r.Destinations) > 0 && elsewhere(r) == "" && !slices.ContainsFunc(r.Shards, namesTopics) {
 			return name
 		}
 	}
 }
 
-// widens returns a conflict if --to would add topics to a route or end its hold, or nil.
+// widens returns a conflict if --to would add topics to a route, or nil.
 func widens(c *config.Config, s *admin.Status) *Conflict {
 	if !FromFlag(c) {
 		return nil
 	}
 	r := s.Route(c.Routes[0].Name)
-	if r == nil || changes(r) == nil {
+	if r == nil {
 		return nil
 	}
+	i := slices.IndexFunc(r.Shards, namesTopics)
+	if i < 0 {
+		return nil
+	}
+	topics := clean.Cut(strings.Join(r.Shards[i].Topics, ","), mostTopics)
 	return &Conflict{
-		Text: c.Routes[0].At + " would change route " + r.Name + ": " + strings.Join(changes(r), ", and "),
+		Text: c.Routes[0].At + " would change route " + r.Name + ": it would send all topics instead of " + topics,
 		Next: []phrase.Step{phrase.Say("Start the relay with the configuration file that defines this route."), phrase.Say("If you want this change, add " + Flag + ".")},
 	}
 }
 
-// changes lists what --to would change of the route.
-func changes(r *admin.RouteStatus) (all []string) {
-	if i := slices.IndexFunc(r.Shards, func(s admin.ShardStatus) bool { return len(s.Topics) > 0 && !slices.Contains(s.Topics, "**") }); i >= 0 {
-		all = append(all, "it would send all topics instead of "+clean.Cut(strings.Join(r.Shards[i].Topics, ","), mostTopics))
-	}
-	if r.OnFailure == "hold" {
-		all = append(all, "it would turn off on_failure: hold, so later messages would overtake the failed ones of their key")
-	}
-	return all
+func namesTopics(s admin.ShardStatus) bool {
+	return len(s.Topics) > 0 && !slices.Contains(s.Topics, "**")
 }

@@ -15,7 +15,7 @@ func (c *checker) progress() {
 	for route, name := range c.served() {
 		held := map[string]bool{}
 		for _, m := range c.past.messages {
-			held[m.key] = held[m.key] || c.seen.listed[listing{name, m.id}].Holds && c.seen.config[route].Settings.OnFailure == relay.Hold
+			held[m.key] = held[m.key] || c.seen.listed[listing{name, m.id}].Holds && holdsKeys(c.seen.config[route])
 		}
 		for _, m := range c.past.messages {
 			if s := c.seen.listed[listing{name, m.id}]; waits(s.State) && !(s.State == outbox.StateBlocked && held[m.key]) {

@@ -41,7 +41,7 @@ func (c *checker) taken(route int, topic string) (all []span) {
 	return all
 }
 
-func holdsKeys(r route) bool { return r.Settings.OnFailure == relay.Hold }
+func holdsKeys(r route) bool { return r.Settings.OnFailure != relay.Release }
 
 // mayBeRemoved reports whether, at some moment, no live relay had the topic, the latest one lacked it, and
 // the route did not hold its keys.

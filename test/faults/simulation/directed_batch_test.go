@@ -17,7 +17,7 @@ func batchHandler(size int, settings relay.Route, to receiver) []route {
 // batchPlans have backlogs, because only those fill batches.
 var batchPlans = []directed{
 	{name: "batches-isolate-faults", on: onMemory, plan: plan{
-		Routes: batchHandler(20, relay.Route{Concurrency: 2, OnFailure: relay.Hold, Retry: relay.RetryPolicy{MaxAttempts: 2}},
+		Routes: batchHandler(20, relay.Route{Concurrency: 2, Retry: relay.RetryPolicy{MaxAttempts: 2}},
 			receiver{Retry: 5, Fail: 2, Snooze: 5, Hang: 2, Panic: 2, LostAck: 2, Gateway: 2}),
 		Steps: []step{{Do: load{Name: "m", Topics: onlyA, Count: 150, PerTransaction: 150, Keys: 15, Keyless: 10}}},
 	}},

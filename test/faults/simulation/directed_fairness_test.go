@@ -169,7 +169,7 @@ var fairnessPlans = []directed{
 			{10 * time.Second, act{Action: admin.Retry, Percent: 100}},
 		},
 	}},
-	{name: "undone-discards-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{OnFailure: relay.Hold},
+	{name: "undone-discards-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{},
 		step{Do: pause{For: 15 * time.Second}},
 		step{5 * time.Second, act{Action: admin.Discard, Percent: 100}},
 	)},

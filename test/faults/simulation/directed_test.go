@@ -71,7 +71,7 @@ var directedPlans = []directed{
 		{8 * time.Second, act{Action: admin.Retry, Percent: 100}},
 	}}},
 	// The blocked message keeps its place behind the failed one, and the unread ones lose theirs.
-	{name: "discard-is-undone-in-a-pause", on: onMemory, plan: plan{Routes: oneRoute(relay.Route{OnFailure: relay.Hold}, batches, receiver{}), Steps: []step{
+	{name: "discard-is-undone-in-a-pause", on: onMemory, plan: plan{Routes: oneRoute(relay.Route{}, batches, receiver{}), Steps: []step{
 		{Do: outage{Load: "bad", Answer: permanent, For: 20 * time.Second}},
 		{time.Second, load{Name: "bad", Topics: onlyA, Count: 1}},
 		{2 * time.Second, load{Name: "blocked", Topics: onlyA, Count: 1}},

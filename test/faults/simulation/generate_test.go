@@ -222,7 +222,7 @@ func generateRoute(r *rand.Rand, i int) route {
 	out := route{
 		Settings: relay.Route{
 			Name: fmt.Sprint("r", i), Topics: pick(r, topics, topics, []string{"**"}),
-			Order: rarely(r, 8, relay.OrderNone), OnFailure: rarely(r, 3, relay.Hold),
+			Order: rarely(r, 8, relay.OrderNone), OnFailure: rarely(r, 3, relay.Release),
 			Retry: relay.RetryPolicy{MaxAttempts: rarely(r, 2, 3)}, Rate: rarely(r, 6, pick(r, 10.0, 100)),
 			Concurrency: pick(r, 0, 0, 1, 3), Receipts: rarely(r, 4, true),
 		},

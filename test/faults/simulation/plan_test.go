@@ -134,7 +134,7 @@ var changes = map[string]func(*route){
 	"To":             func(r *route) { toggle(&r.Settings.To, "sqs://other") },
 	"Start":          func(r *route) { toggle(&r.Settings.Start, relay.StartNow) },
 	"Order":          func(r *route) { toggle(&r.Settings.Order, relay.OrderNone) },
-	"OnFailure":      func(r *route) { toggle(&r.Settings.OnFailure, relay.Hold) },
+	"OnFailure":      func(r *route) { toggle(&r.Settings.OnFailure, relay.Release) },
 	"TenantHeader":   func(r *route) { toggle(&r.Settings.TenantHeader, tenantHeader) },
 	"Retry":          func(r *route) { toggle(&r.Settings.Retry.MaxAttempts, 3) },
 	"InboxRetention": func(r *route) { toggle(&r.Settings.InboxRetention, 10*time.Second) },

@@ -26,7 +26,7 @@ func storm(seed int64) plan {
 	}
 	p.Seed, p.Latency = seed, pick(r, 0, 20*time.Millisecond, 100*time.Millisecond)
 	if r.IntN(3) == 0 {
-		p.Routes[0].Settings.OnFailure = relay.Hold
+		p.Routes[0].Settings.OnFailure = relay.Release
 	}
 	add := func(e event) { p.Steps = append(p.Steps, step{8*time.Second + upTo(r, 22*time.Second), e}) }
 	atEndOfLease := []statement{"Settle", "HandBack", "ParkCalls", "Acquire", "Close"}

@@ -58,7 +58,7 @@ var topicPlans = []directed{
 		{Do: load{Name: "scheduled", Topics: onlyA, Count: 10, Keys: 3, Scheduled: 100, Delay: 18 * time.Second}},
 		{time.Second, deploy{Change: "Topics/remove", Overlap: 10 * time.Second, RollbackAfter: 1}},
 	}}},
-	{name: "removed-topic-holds-keys", plan: plan{Routes: twoTopics(relay.Route{OnFailure: relay.Hold}, receiver{}), Steps: []step{
+	{name: "removed-topic-holds-keys", plan: plan{Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
 		{Do: sharedKeys(40*time.Second, bothTopics...)},
 		{time.Second, deploy{Change: "Topics/remove", Overlap: 10 * time.Second, RollbackAfter: 1}},
 	}}},

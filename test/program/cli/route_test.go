@@ -104,7 +104,7 @@ func (s *shop) awaitIdle(name string) {
 // holdKey leaves the route billing with one failed message, two behind it, and no relay.
 func (s *shop) holdKey(topics string) {
 	s.t.Helper()
-	p := s.startRoute(`name: billing, topics: [` + topics + `], on_failure: hold, retry: {max_attempts: 1}, to: "sqs://` + s.queue + `"`)
+	p := s.startRoute(`name: billing, topics: [` + topics + `], retry: {max_attempts: 1}, to: "sqs://` + s.queue + `"`)
 	s.put(outbox.Message{Topic: "orders.paid", Key: "k", Payload: []byte{0xff}}, // SQS takes only text
 		outbox.Message{Topic: "orders.paid", Key: "k", Payload: []byte("second")}, outbox.Message{Topic: "orders.paid", Key: "k", Payload: []byte("third")})
 	s.awaitListed(2, "--state", "blocked")
@@ -112,14 +112,14 @@ func (s *shop) holdKey(topics string) {
 	p.stop()
 }
 
-func TestToDoesNotWidenARouteOrEndItsHold(t *testing.T) {
+func TestToDoesNotWidenARoute(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
 		s := newShop(t, db)
 		to := "sqs://" + s.queue
 		s.holdKey(`"orders.*"`)
 		s.put(outbox.Message{Topic: "mail", Payload: []byte("mail")})
 
-		s.startRelay("--to", to, "--route", "billing").wantRefusal("--to would change route billing", "all topics instead of orders.*", "turn off on_failure: hold")
+		s.startRelay("--to", to, "--route", "billing").wantRefusal("--to would change route billing", "all topics instead of orders.*")
 		w := s.world()
 		w.env = append(w.env, "POSTRIDER_TO="+to, "POSTRIDER_ROUTE=billing")
 		w.start(t, "relay", "--db", db, "--http", "off").wantRefusal("POSTRIDER_TO would change route billing")
@@ -141,9 +141,10 @@ func TestToDoesNotWidenARouteOrEndItsHold(t *testing.T) {
 		}
 
 		p := s.startRelay("--to", to, "--route", "billing", "--change-route")
-		if got := s.receive(3); got["second"]+got["third"]+got["mail"] != 3 {
+		if got := s.receive(1); got["mail"] != 1 {
 			t.Errorf("received %v", got)
 		}
+		s.awaitListed(2, "--state", "blocked")
 		s.awaitServed("billing", p)
 		p.stop()
 		// Now --to changes nothing, so status advises it.
@@ -165,7 +166,7 @@ func TestRollingChangesOfARoute(t *testing.T) {
 		s.awaitServed("default", last)
 		for _, step := range []struct{ keys, finding string }{
 			{"", "different destinations"},
-			{`topics: ["**"], on_failure: hold`, "a different on_failure"},
+			{`topics: ["**"], on_failure: release`, "a different on_failure"},
 		} {
 			var next *process
 			if step.keys == "" {

@@ -21,10 +21,10 @@ import (
 func TestStaleRecordOfARouteStopsNoRelay(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
 		s := newShop(t, db)
-		p := s.startRoute(`name: default, topics: ["**"], on_failure: hold, to: "sqs://` + s.queue + `"`)
+		p := s.startRoute(`name: default, topics: ["**"], to: "sqs://` + s.queue + `"`)
 		s.awaitServed("default", p)
 		p.stop()
-		s.startRelay("--to", "sqs://"+s.queue).wantRefusal("turn off on_failure: hold")
+		s.startRelay("--to", "stdout:").wantRefusal("sends to sqs://")
 		s.servedByOlderRelay()
 		if r := s.route("default"); r.Destinations != nil || r.OnFailure != "" {
 			t.Errorf("the route is %+v", r)
@@ -48,11 +48,11 @@ func TestToKeepsWhatAnOlderRelayHasLeft(t *testing.T) {
 func TestRoutesOfAGoProgram(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
 		s := newShop(t, db)
-		route := func(name, to string, onFailure relay.OnFailure) relay.Route {
-			return relay.Route{Name: name, Topics: []string{"**"}, Publisher: load.NewCounter(0), To: to, OnFailure: onFailure}
+		route := func(name, to string) relay.Route {
+			return relay.Route{Name: name, Topics: []string{"**"}, Publisher: load.NewCounter(0), To: to}
 		}
 		r, err := relay.New(relay.Config{Store: s.store(), Logger: slog.New(slog.DiscardHandler), Routes: []relay.Route{
-			route("plain", "", ""), route("holding", "", relay.Hold), route("named", "amqp://shop:hush@broker", ""),
+			route("plain", ""), route("named", "amqp://shop:hush@broker"),
 		}})
 		if err != nil {
 			t.Fatal(err)
@@ -61,7 +61,7 @@ func TestRoutesOfAGoProgram(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- r.Run(ctx) }()
 		s.put(outbox.Message{Topic: "orders"})
-		s.awaitListed(3, "--state", "sent")
+		s.awaitListed(2, "--state", "sent")
 		cancel()
 		if err := <-ended; err != nil {
 			t.Fatal(err)
@@ -70,7 +70,6 @@ func TestRoutesOfAGoProgram(t *testing.T) {
 		if strings.Contains(s.dump(), "hush") {
 			t.Error("the database has the password")
 		}
-		s.startRelay("--to", "sqs://"+s.queue, "--route", "holding").wantRefusal("turn off on_failure: hold")
 		s.enqueue(1)
 		s.startRelay("--to", "stdout:", "--route", "plain").awaitPrinted(1)
 	})

@@ -64,28 +64,28 @@ func TestToInAFleet(t *testing.T) {
 	r := newRig(t, 2, 2*time.Second)
 	settings, err := os.ReadFile(r.settings)
 	must(t, err)
-	must(t, os.WriteFile(r.settings, []byte(strings.Replace(string(settings), "name: all,", "name: all, on_failure: hold,", 1)), 0o644))
-	hold := func(name string) {
+	must(t, os.WriteFile(r.settings, []byte(strings.Replace(string(settings), "topics: ['**']", "topics: [load]", 1)), 0o644))
+	narrow := func(name string) {
 		p := r.relay("--db", name)
 		p.shows(t, "/metrics", `postrider_shards_held{route="all"} 4`)
 		p.Stop()
 	}
-	hold(r.names[1])
+	narrow(r.names[1])
 	first := r.withTo(r.to)
 	first.shows(t, "/readyz", fmt.Sprintf("database %s: refused: --to would change route all", r.names[1]))
 	r.flows("beside", r.names[0])
 	if first.Ended() {
 		t.Fatal("the relay has ended, although a database is left")
 	}
-	holding := r.relay()
+	narrowed := r.relay()
 	r.flows("by the other", r.names[1])
-	holding.Stop()
-	if first.Terminate() != 0 { // the other may have taken the last database too, and recorded its hold there
+	narrowed.Stop()
+	if first.Terminate() != 0 { // the other may have taken the last database too, and recorded its topics there
 		first.refuses(t, "database "+r.names[0]+": refused")
 	}
 
-	hold(r.names[0])
-	r.withTo(r.to).refuses(t, "turn off on_failure: hold")
+	narrow(r.names[0])
+	r.withTo(r.to).refuses(t, "all topics instead of load")
 	r.withTo(r.to, "--change-route")
 	r.flows("changed", r.names...)
 }

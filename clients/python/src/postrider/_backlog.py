@@ -244,7 +244,7 @@ class Backlog:
         if not message.key or handler.route.get("order") == "none" or not _takes(handler, message):
             return
         state = self.progress(handler, message).state
-        is_held = state is State.FAILED and handler.route.get("on_failure") == "hold"
+        is_held = state is State.FAILED and handler.route.get("on_failure") != "release"
         if state is State.PENDING or is_held:
             waiting.add(message.key)
 
