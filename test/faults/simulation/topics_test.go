@@ -35,25 +35,27 @@ func movePlan(heir route) plan {
 
 var laterRoute = route{Settings: relay.Route{Name: "later", Topics: []string{newTopic}}, Off: true}
 
+var releasing = relay.Route{OnFailure: relay.Release}
+
 var topicPlans = []directed{
-	{name: "removed-topic-blocks-keys", plan: plan{Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
+	{name: "removed-topic-blocks-keys", plan: plan{Routes: twoTopics(releasing, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, bothTopics...)},
 		{5 * time.Second, deploy{Change: "Topics/remove"}},
 		{45 * time.Second, auditArrived{Topic: "b"}},
 	}}},
-	{name: "removed-topic-after-a-crash", plan: plan{Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
+	{name: "removed-topic-after-a-crash", plan: plan{Routes: twoTopics(releasing, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, bothTopics...)},
 		{time.Second, deploy{Change: "Topics/remove"}},
 		{3 * time.Second, kill{}},
 		{45 * time.Second, auditArrived{Topic: "b"}},
 	}}},
 	// The old relays park the new topic, which closes its keys. Then its only relay is rolled back.
-	{name: "rolled-back-topic-has-closed-keys", plan: plan{Relays: 2, Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
+	{name: "rolled-back-topic-has-closed-keys", plan: plan{Relays: 2, Routes: twoTopics(releasing, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, "b", newTopic)},
 		{time.Second, deploy{Change: "Topics/swap", Overlap: 2 * time.Second, RollbackAfter: 1}},
 		{45 * time.Second, auditArrived{Topic: "b"}},
 	}}},
-	{name: "rollback-keeps-a-topics-order", plan: plan{Routes: twoTopics(relay.Route{}, receiver{Retry: 20}), Steps: []step{
+	{name: "rollback-keeps-a-topics-order", plan: plan{Routes: twoTopics(releasing, receiver{Retry: 20}), Steps: []step{
 		{Do: sharedKeys(40*time.Second, bothTopics...)},
 		{Do: load{Name: "scheduled", Topics: onlyA, Count: 10, Keys: 3, Scheduled: 100, Delay: 18 * time.Second}},
 		{time.Second, deploy{Change: "Topics/remove", Overlap: 10 * time.Second, RollbackAfter: 1}},
