@@ -1,6 +1,7 @@
 // Divides a pool's connections among all handlers that use it, and leaves some to the application.
 
 import type { Call } from './call.js';
+import { withoutLogin } from './database-url.js';
 import type { Opening } from './opening.js';
 import { unstarted } from './outcomes.js';
 import { clearTimeout, setTimeout } from './timers.js';
@@ -29,6 +30,8 @@ interface Waiter {
 }
 
 interface Member {
+  /** How many places the budget may have. */
+  places: number;
   running: number;
   waiters: Waiter[];
 }
@@ -50,6 +53,16 @@ export function joinBudget(pool: object): Share | undefined {
  */
 export function joinLooseBudget(identity: object, size: number): Share {
   return join(identity, Math.max(size - 1, 1), 0);
+}
+
+const hiddenPools = new Map<string, object>();
+
+/** Returns the identity of a pool that its library hides. All those of one database count as one, because they may be. */
+export function hiddenPoolOf(databaseUrl: string): object {
+  const database = withoutLogin(databaseUrl);
+  const identity = hiddenPools.get(database) ?? {};
+  hiddenPools.set(database, identity);
+  return identity;
 }
 
 function join(identity: object, places: number, reserve: number): Share {
@@ -78,12 +91,13 @@ class Budget {
   join(places: number, reserve: number): Share {
     this.places = Math.min(this.places, places);
     this.reserve = Math.max(this.reserve, reserve);
-    const member: Member = { running: 0, waiters: [] };
+    const member: Member = { places, running: 0, waiters: [] };
     this.members.add(member);
     return {
       take: (call, opening) => this.take(member, call, opening),
       leave: () => {
         this.members.delete(member);
+        this.places = Math.min(...[...this.members].map((other) => other.places));
         this.dispatch();
       },
     };

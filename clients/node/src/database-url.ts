@@ -67,3 +67,10 @@ function format(scheme: string, login: Login, address: string, parameters: Recor
     .join('&');
   return `${scheme}://${encodeURIComponent(user)}${secret}@${address}/${encodeURIComponent(database)}${query && '?'}${query}`;
 }
+
+/** Returns what identifies the database. */
+export function withoutLogin(databaseUrl: string): string {
+  if (!URL.canParse(databaseUrl)) return databaseUrl;
+  const { host, pathname } = new URL(databaseUrl);
+  return host && pathname ? host + pathname : databaseUrl;
+}

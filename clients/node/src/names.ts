@@ -1,5 +1,6 @@
 // Finds separate calls of `work` in this process that serve the same route.
 
+import { withoutLogin } from './database-url.js';
 import type { Log } from './log.js';
 import { sameName } from './runners.js';
 import type { Checked } from './work-options.js';
@@ -26,10 +27,4 @@ export function registerNames({ databaseUrl, schema, handlers }: Checked, log: L
       else inUse.delete(key);
     }
   };
-}
-
-function withoutLogin(databaseUrl: string): string {
-  if (!URL.canParse(databaseUrl)) return databaseUrl;
-  const { host, pathname } = new URL(databaseUrl);
-  return host && pathname ? host + pathname : databaseUrl;
 }

@@ -50,6 +50,8 @@ interface OwnTransactions<Tx> {
   transaction: TransactionFunction<Tx>;
   /** The pool of pg or mysql2/promise behind `transaction`. Handlers leave a quarter of it free, and the relay uses its TLS settings. */
   pool?: object;
+  /** The size of a pool that the worker cannot see. Handlers leave one connection free. The default is 10. */
+  poolSize?: number;
 }
 
 interface LentConnections<Tx> {
@@ -91,6 +93,7 @@ const known = [
   'signals',
   'log',
   'pool',
+  'poolSize',
   'ssl',
 ];
 
@@ -103,6 +106,7 @@ export interface CheckedHandler {
 /** What the options say, or else what follows from the pool and the topics. */
 export interface Checked extends Options {
   databaseUrl: string;
+  poolSize?: number;
   handlers: CheckedHandler[];
 }
 
@@ -133,7 +137,10 @@ export function checkOptions(o: AnyOptions): Checked {
   if (o.settings?.schema) refuse('use the option schema instead of settings.schema');
   if (o.drainSeconds !== undefined && !(Number.isFinite(o.drainSeconds) && o.drainSeconds > 0))
     refuse('drainSeconds must be a positive number');
-  return { databaseUrl, schema: commonSchema(o, runners), handlers: runners.map((r) => withDefaults(r, o)) };
+  const { poolSize } = o;
+  if (poolSize !== undefined && !(Number.isInteger(poolSize) && poolSize > 0))
+    refuse('poolSize must be a positive integer: the most connections that the pool behind transaction opens');
+  return { databaseUrl, poolSize, schema: commonSchema(o, runners), handlers: runners.map((r) => withDefaults(r, o)) };
 }
 
 function listedRunners(o: AnyOptions): Runner[] {

@@ -16,11 +16,11 @@ after(() => admin.end());
 
 const send = (topic, n) => transaction(admin, (tx) => enqueue(tx, Array.from({ length: n }, (_, i) => ({ topic, key: String(i), payload: '' }))));
 
-/** Starts one worker for each list of options, and returns the advice about the pool. */
+/** Starts one worker for each list of options, and returns what they log about the pool. */
 async function start(t, d, ...calls) {
   const advice = [];
   const workers = [];
-  const log = ({ message, fields }) => message.startsWith('the pool') && advice.push(fields.fix);
+  const log = ({ message, fields }) => message.startsWith('the pool') && advice.push(fields.fix ?? message);
   t.after(() => Promise.all(workers.map((worker) => worker.stop())).then(d.close));
   for (const options of calls) workers.push(await work({ databaseUrl: url, transaction: d.transaction, log, ...options }));
   return advice;
@@ -50,6 +50,50 @@ async function checkProgress(t, name, d, most, options) {
 }
 
 const withOutside = (d) => ({ ...d, outside: () => d.transaction(async () => {}) });
+
+const assumed = "the pool's size is unknown, so the worker assumes 10: state it with the option poolSize";
+
+// All hidden pools of a database share one budget, so these tests take turns.
+describe('with a pool that the worker cannot see', { skip: isMysql }, () => {
+  for (const [what, group] of [['two handlers', (handlers) => [{ handlers }]], ['two calls of work', (handlers) => handlers]]) {
+    test(`Drizzle on postgres.js 3: ${what} leave one of the default ten`, async (t) => {
+      const db = require('drizzle-orm/postgres-js').drizzle((await import('postgres3')).default(url));
+      const topic = what.replaceAll(' ', '-');
+      let running = 0, peak = 0, finished = 0, open;
+      const opened = new Promise((resolve) => (open = resolve));
+      async function handler() {
+        peak = Math.max(peak, ++running);
+        await opened;
+        await db.execute('SELECT 1');
+        running--;
+        finished++;
+      }
+      await send(topic, 30);
+      const calls = group(['a', 'b'].map((suffix) => ({ name: `${topic}-${suffix}`, topics: [topic], handler })));
+      const d = { close: () => db.$client.end() };
+      const logged = await start(t, d, ...calls.map((call) => ({ ...call, transaction: (run) => db.transaction(run) })));
+      await until(() => assert.ok(running >= 9));
+      await db.execute('SELECT 1');
+      open();
+      await until(() => assert.equal(finished, 60));
+      assert.equal(peak, 9);
+      assert.deepEqual(logged, calls.map(() => assumed));
+    });
+  }
+
+  test('poolSize lowers the limit', (t) => checkProgress(t, 'stated', withOutside(drivers.kysely(url)), 2, { poolSize: 3 }));
+
+  test('poolSize raises the limit', (t) => {
+    const db = require('drizzle-orm/node-postgres').drizzle(new (require('pg').Pool)({ connectionString: url, max: 12 }));
+    const d = { transaction: (run) => db.transaction(run), close: () => db.$client.end() };
+    return checkProgress(t, 'raised', withOutside(d), 11, { poolSize: 12 });
+  });
+
+  test('poolSize must be a count', async () => {
+    const options = { databaseUrl: url, transaction() {}, name: 'n', topics: ['none'], async handler() {} };
+    for (const poolSize of [0, 1.5, '10']) await assert.rejects(work({ ...options, poolSize }), /poolSize must be a positive integer/);
+  });
+});
 
 describe('on PostgreSQL', { skip: isMysql, concurrency: 4 }, () => {
   for (const name of ['typeorm', 'typeorm-runner', 'prisma', 'knex', 'mikro-orm', 'postgres.js', 'drizzle-postgres.js', 'sequelize']) {
@@ -110,11 +154,11 @@ describe('on PostgreSQL', { skip: isMysql, concurrency: 4 }, () => {
 
   const poolOf = { kysely: (d) => d.pool, 'drizzle-pg': (d) => d.db.$client, 'pg-promise': (d) => d.db.$pool };
   for (const [name, pool] of Object.entries(poolOf)) {
-    test(`${name} hides its pool, and gets a warning`, async (t) => {
+    test(`${name} hides its pool, which is logged once`, async (t) => {
       const handlers = [3, 4].map((concurrency) => ({ name: `hidden-${name}-${concurrency}`, topics: ['none'], concurrency, async handler() {} }));
-      assert.match((await start(t, drivers[name](url), { handlers })).join(), /^give work the option pool.*more than 7 connections[^,]*,[^,]*$/);
+      assert.deepEqual(await start(t, drivers[name](url), { handlers }), [assumed]);
     });
-    test(`${name}: the warning's advice works`, (t) => {
+    test(`${name}: the option pool shows it`, (t) => {
       const d = withOutside(drivers[name](url));
       return checkProgress(t, name, d, 2, { pool: pool(d) });
     });
@@ -128,9 +172,9 @@ describe('on MySQL', { skip: !isMysql }, () => {
     await checkProgress(t, 'typeorm', withOutside(d), 2);
   });
 
-  test('knex hides its pool, and gets a warning', async (t) => {
+  test('knex hides its pool, which is logged once', async (t) => {
     const db = require('knex')({ client: 'mysql2', connection: url });
     const d = { transaction: (run) => db.transaction(async (tx) => run(await tx.client.acquireConnection())), close: () => db.destroy() };
-    assert.match((await start(t, d, { name: 'hidden', topics: ['none'], async handler() {} })).join(), /more than 8 connections/);
+    assert.deepEqual(await start(t, d, { name: 'hidden', topics: ['none'], async handler() {} }), [assumed]);
   });
 });

@@ -92,6 +92,7 @@ def join(pool: Pool | None, concurrency: int) -> Iterator[Lane]:
         budget = Budget(pool)
         if pool:
             budget = _budgets.setdefault(id(pool.identity), budget)
+        budget.places = min(budget.places, _places(pool))  # workers can state different sizes of a hidden pool
         lane = Lane(budget, concurrency)
         budget.lanes.append(lane)
     try:

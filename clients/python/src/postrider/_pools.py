@@ -15,13 +15,24 @@ class Pool:
     is_shared: bool = True  # with the application
 
 
-def pool_behind(transaction: Any) -> Pool | None:
-    """Return None if the pool has no limit, or if a function of the application hides it."""
+ASSUMED_SIZE = 10  # asyncpg's default; its pool waits forever for a connection
+_HIDDEN = Pool(None, 0)
+
+
+def pool_behind(transaction: Any, if_hidden: Pool | None = None) -> Pool | None:
+    """Return None if the pool has no limit, and `if_hidden` if a function of the application hides it."""
     if connection := django_connection_behind(transaction):
-        return _pool_of(getattr(connection, "pool", None))
+        return _pool_of(connection.pool) if getattr(connection, "pool", None) else None
     if isinstance(transaction, partial):
         transaction = transaction.func
-    return _pool_of(getattr(transaction, "__self__", transaction))
+    pool = _pool_of(getattr(transaction, "__self__", transaction))
+    return if_hidden if pool is _HIDDEN else pool
+
+
+def hidden_pool(database_url: str, size: int) -> Pool:
+    """All hidden pools of one database count as one, because they may be. Handlers leave one connection free."""
+    database = database_url.partition("?")[0].partition("://")[2].rpartition("@")[2]
+    return Pool(sys.intern(database), max(size - 1, 1), is_shared=False)
 
 
 def django_connection_behind(transaction: Any) -> Any:
@@ -56,10 +67,13 @@ def _pool_of(owner: Any) -> Pool | None:
     if is_instance(owner, "sqlalchemy", "Engine") or is_instance(owner, "sqlalchemy.ext.asyncio", "AsyncEngine"):
         return _pool_of(owner.pool)
     size = _size(owner)
+    if size is None:
+        return _HIDDEN
     return Pool(owner, size) if size > 0 else None
 
 
-def _size(pool: Any) -> int:
+def _size(pool: Any) -> int | None:
+    """Return 0 for a pool without a limit, and None for an unknown object."""
     if is_instance(pool, "psycopg_pool", "ConnectionPool") or is_instance(pool, "psycopg_pool", "AsyncConnectionPool"):
         return int(pool.max_size)  # 0 in a null pool without a limit
     if is_instance(pool, "asyncpg", "Pool"):
@@ -67,4 +81,4 @@ def _size(pool: Any) -> int:
     if is_instance(pool, "sqlalchemy.pool", "QueuePool"):
         overflow = getattr(pool, "_max_overflow", -1)  # -1 means no limit
         return int(pool.size() + overflow) if overflow >= 0 else 0
-    return 0
+    return 0 if is_instance(pool, "sqlalchemy.pool", "Pool") else None

@@ -43,6 +43,7 @@ def work(
 
     Handlers leave part of a pool free for the application. For that, the worker recognizes psycopg's and asyncpg's
     pools, SQLAlchemy's engines and session makers, and Django's `pool` option, also inside a functools.partial.
+    For any other pool, it assumes `pool_size` connections, by default 10.
     Each call gets its own copy of the caller's context variables, and its own application context of Flask or Quart
     if the caller has one.
 

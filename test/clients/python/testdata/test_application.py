@@ -1,5 +1,6 @@
 """What a worker leaves to the application: connections, child processes and Django's state."""
 
+import asyncio
 import multiprocessing
 import signal
 import subprocess
@@ -120,6 +121,33 @@ class Pools(unittest.TestCase):
         unlimited = sqlalchemy.create_engine(engine.url, max_overflow=-1)
         for begin in unlimited.begin, transaction.atomic, lambda: pool.connection():
             self.assertIsNone(pool_behind(begin))
+
+    def test_handlers_leave_a_connection_of_a_hidden_pool(self):
+        async def check(size, **options):
+            async def handle(name, tx, message):
+                begun.add(name)
+                if len(begun) == 2:
+                    asyncio.get_running_loop().call_later(0.3, full.set)  # meanwhile, they take what they may
+                await full.wait()
+                await pool.execute("SELECT 1")
+                finished.append(message)
+                if len(finished) == 30:
+                    stop.set()
+
+            begun, finished, full, stop = set(), [], asyncio.Event(), asyncio.Event()
+            async with asyncpg.create_pool(URL, min_size=0, max_size=size) as pool, asyncio.timeout(PATIENCE):
+                given = {"database_url": URL, "topics": [w.name], "stop": stop, **options}
+                work = partial(postrider.aio.work, transaction=lambda: pool.acquire(), **given)
+                workers = asyncio.gather(*(work(name=w.name + n, handler=partial(handle, n)) for n in "ab"))
+                await workers
+
+        for size, options in (10, {}), (3, {"pool_size": 3}):
+            w = Worker("asyncpg", [])
+            w.key = str
+            w.send(*map(str, range(15)))
+            with self.assertLogs("postrider") as logs:
+                drivers.wait(check(size, **options))
+            self.assertEqual("".join(logs.output).count("assumes 10: state it with pool_size="), 0 if options else 2)
 
     def test_a_pool_timeout_in_a_handler_spends_no_attempt(self):
         def handler(tx, message):

@@ -383,6 +383,7 @@ class Lifecycle(unittest.TestCase):
         for text, options in {
             "unknown argument 'concurency'": {"concurency": 1},
             "positive int": {"concurrency": 0},
+            "pool_size must be": {"pool_size": "10"},
             "timedelta": {"timeout": "5s"},
             "topics is empty": {"topics": []},
             "two arguments": {"handler": lambda message: None},
