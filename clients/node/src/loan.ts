@@ -1,5 +1,6 @@
 // A connection of pg or mysql2, lent to one transaction.
 
+import { clearTimeout, setTimeout } from './timers.js';
 import { noTransaction } from './transaction.js';
 
 export interface Connection {
@@ -9,7 +10,8 @@ export interface Connection {
   release(): void;
   end(): Promise<void>;
   destroy?(): void; // mysql2
-  connection?: { stream?: { destroy(): void } }; // pg
+  connection?: { stream?: { destroy(): void } }; // pg, mysql2/promise
+  stream?: { destroy(): void }; // mysql2
 }
 
 // A symbol, so that it is also found through an object that wraps `tx`.
@@ -17,14 +19,25 @@ const mark = Symbol.for('postrider.loan');
 
 export const loanOf = (tx: unknown): Loan | undefined => (tx as { [mark]?: Loan } | undefined)?.[mark];
 
+/** ROLLBACK would wait forever behind an open cursor or stream. Closing the connection has the same effect. */
+const rollbackMs = 2000;
+
 const ignore = (): void => undefined;
+
+/** A COPY stream of pg emits the end of its session as an error. Without a listener, that would end the process. */
+export function muteOpenStream(connection: Connection): void {
+  const own = connection as { _activeQuery?: Partial<Connection>; activeQuery?: Partial<Connection> };
+  const query = '_activeQuery' in own ? own._activeQuery : own.activeQuery; // newer versions warn of the second
+  query?.on?.('error', ignore);
+}
 
 /** Closes the connection, which rolls it back. Its pool then replaces it. */
 export function disconnect(connection: Connection): void {
-  if (connection.destroy) return connection.destroy();
-  connection.end().catch(ignore);
-  // Otherwise a last error from the server could still arrive, and pg would emit it on the pool.
-  connection.connection?.stream?.destroy();
+  muteOpenStream(connection);
+  if (connection.destroy) connection.destroy();
+  else connection.end().catch(ignore);
+  // Otherwise pg would emit a last error from the server on the pool, and MySQL would go on waiting to send a result.
+  (connection.connection ?? connection).stream?.destroy();
 }
 
 type Method = (...args: unknown[]) => unknown;
@@ -86,7 +99,10 @@ export class Loan {
 
   async rollBack(): Promise<void> {
     this.end();
-    await this.connection.query('ROLLBACK').catch(() => disconnect(this.connection));
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise((_, reject) => (timer = setTimeout(reject, rollbackMs)));
+    await Promise.race([this.connection.query('ROLLBACK'), late]).catch(() => disconnect(this.connection));
+    clearTimeout(timer);
   }
 
   release(): void {

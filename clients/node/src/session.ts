@@ -37,13 +37,15 @@ export function prepareForTermination(tx: unknown, pool: object | undefined): st
   const shape = tx as Record<string, unknown>;
   if (connectionOf(tx) || has(shape.$queryRawUnsafe)) return undefined;
   if (has(shape.escapeLiteral ?? shape.escapeId)) return 'take the connection from a pool';
-  if ([tx, behindDrizzle(tx)].some(isPostgresJs3)) return 'upgrade postgres.js to version 4';
+  if (isOnPostgresJs3(tx)) return 'upgrade postgres.js to version 4';
   const isKysely = has(shape.executeQuery);
   if (!isKysely) return undefined;
   if (poolKind(pool) !== 'pg') return "give work the option pool, with Kysely's pool";
   ignoreConnectionErrors(pool as Emitter);
   return undefined;
 }
+
+export const isOnPostgresJs3 = (tx: unknown): boolean => [tx, behindDrizzle(tx)].some(isPostgresJs3);
 
 // It reconnects, and then runs the old transaction's statements on the new session (`begin` in its src/index.js).
 // Bun.SQL has the same methods and more, but refuses those statements.

@@ -66,7 +66,7 @@ export const drivers = {
   kysely(url) {
     const { Kysely, PostgresDialect, CamelCasePlugin, ParseJSONResultsPlugin, sql } = require('kysely');
     const own = pool(url, { types });
-    const db = new Kysely({ dialect: new PostgresDialect({ pool: own }), plugins: [new ParseJSONResultsPlugin(), new CamelCasePlugin()] });
+    const db = new Kysely({ dialect: new PostgresDialect({ pool: own, cursor: require('pg-cursor') }), plugins: [new ParseJSONResultsPlugin(), new CamelCasePlugin()] });
     return {
       db, pool: own, transaction: (work) => db.transaction().execute(work), sql: (tx, text) => sql.raw(text).execute(tx),
       others: (work) => db.connection().execute(work), close: () => db.destroy(),

@@ -102,6 +102,23 @@ func TestHandlersThatCouldFillTheirLibrarysPool(t *testing.T) {
 	})
 }
 
+func TestHandlersThatLeaveACursorOpen(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	dir := installedProject(t)
+	// These stand for a lent connection, a stream that emits errors, an ORM's connection, and a hidden one.
+	only := "pg-cursor,pg COPY TO,Drizzle,postgres.js 3 cursor"
+	if testsize.Full() {
+		only = ""
+	}
+	t.Run("PostgreSQL", func(t *testing.T) {
+		shell(t, dir, `exec node --test-reporter=spec cursors.test.js`, "DATABASE_URL="+pgtest.Database(t), "ONLY="+only, binaryOnPath())
+	})
+	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
+		runOn(t, dir, "cursors.test.js", mysqltest.URL(mysqltest.Database(t, f)))
+	})
+}
+
 func TestStoredErrorsOfEachLibrary(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

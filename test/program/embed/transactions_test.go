@@ -29,6 +29,7 @@ import (
 // anyTx is a handler's transaction, with any driver.
 type anyTx struct {
 	exec             func(ctx context.Context, statement string) error
+	leaveRows        func(ctx context.Context, query string) error
 	commit, rollback func() error
 }
 
@@ -72,9 +73,10 @@ func (f *driverFixture) usePgx(t *testing.T, url string) {
 	f.publisher = func(h anyHandler, around ...inbox.Middleware) outbox.Publisher {
 		return billing.Publisher(func(ctx context.Context, tx pgx.Tx, _ outbox.Message) error {
 			return h(ctx, anyTx{
-				exec:     func(ctx context.Context, statement string) error { _, err := tx.Exec(ctx, statement); return err },
-				commit:   func() error { return tx.Commit(ctx) },
-				rollback: func() error { return tx.Rollback(ctx) },
+				exec:      func(ctx context.Context, statement string) error { _, err := tx.Exec(ctx, statement); return err },
+				leaveRows: func(ctx context.Context, query string) error { _, err := tx.Query(ctx, query); return err },
+				commit:    func() error { return tx.Commit(ctx) },
+				rollback:  func() error { return tx.Rollback(ctx) },
 			})
 		}, around...)
 	}
@@ -90,7 +92,11 @@ func (f *driverFixture) useSQL(db *sql.DB, store inbox.Store[*sql.Tx]) {
 				_, err := tx.ExecContext(ctx, statement)
 				return err
 			}
-			return h(ctx, anyTx{exec, tx.Commit, tx.Rollback})
+			leaveRows := func(ctx context.Context, query string) error {
+				_, err := tx.QueryContext(ctx, query)
+				return err
+			}
+			return h(ctx, anyTx{exec, leaveRows, tx.Commit, tx.Rollback})
 		}, around...)
 	}
 }
@@ -311,6 +317,19 @@ func TestHandlerReturnsWithAnUnfinishedQuery(t *testing.T) {
 		return err
 	})
 	wantAttemptSpent(t, deliver(t, p, uuid.New()), "unfinished")
+}
+
+func TestHandlerFailsWithOpenRows(t *testing.T) {
+	eachDriver(t, false, func(t *testing.T, f driverFixture) {
+		const query = `WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r WHERE n < 300) SELECT a.n FROM r AS a, r AS b`
+		p := f.publisher(func(ctx context.Context, tx anyTx) error {
+			return errors.Join(tx.exec(ctx, effectSQL), tx.leaveRows(ctx, query), errors.New("no stock"))
+		})
+		for range 3 { // more than the pool has connections
+			wantAttemptSpent(t, deliver(t, p, uuid.New()), "no stock")
+		}
+		f.wantEffects(t, 0)
+	})
 }
 
 // tripCounter counts what pgx sends: each query and each batch is one round trip.

@@ -7,6 +7,7 @@ wakes a blocked read, makes the server roll back, and lets every later statement
 import asyncio
 import socket
 import threading
+import traceback
 from contextlib import ExitStack, suppress
 from typing import Any, NoReturn
 
@@ -120,6 +121,18 @@ def drop(raw: Any) -> None:
     loan = Loan(raw)
     loan.disconnect()
     loan.end()
+
+
+def drop_locals(error: BaseException | None) -> None:
+    """Close the generators that only a traceback keeps alive.
+
+    One of psycopg's stream() holds the connection's lock, for which the rollback would wait forever.
+    """
+    seen: set[int] = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        traceback.clear_frames(error.__traceback__)
+        error = error.__context__
 
 
 def _refuse(*_: object, **__: object) -> NoReturn:

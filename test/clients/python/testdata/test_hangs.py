@@ -7,6 +7,7 @@ import time
 import unittest
 from contextlib import ExitStack, suppress
 
+import sqlalchemy
 from django.db import connections, transaction
 from drivers import MYSQL, admin
 from test_worker import KINDS, Worker, execute, setUpModule  # noqa: F401 (unittest calls setUpModule)
@@ -64,6 +65,28 @@ class Misbehaving(Worker):
         rows = tx.cursor().stream("SELECT generate_series(1, 2)")
         yield anext(rows) if "async" in self.kind else next(rows)
         yield from self.hang()
+
+    def step_leave(self, tx):
+        """Raise while a result is half read."""
+        sql = "SELECT * FROM information_schema.collations AS a, information_schema.character_sets AS b"
+        if self.kind == "asyncpg":
+            rows = aiter(tx.cursor(sql, prefetch=1))
+        elif self.kind == "psycopg2":
+            rows = tx.cursor("named")
+            rows.execute(sql)
+        elif "psycopg" in self.kind:
+            rows = tx.cursor().stream(sql)
+        elif "django" in self.kind:
+            rows = tx.chunked_cursor()
+            rows.execute(sql)
+        elif self.kind == "async session":
+            stream = asyncio.ensure_future(tx.stream(sqlalchemy.text(sql)))
+            yield stream
+            rows = stream.result()
+        else:
+            rows = tx.execute(sqlalchemy.text(sql), execution_options={"stream_results": True})
+        yield anext(rows) if "async" in self.kind else next(iter(rows))
+        raise ValueError("the real error")
 
     def step_slow(self, tx):
         yield execute(tx, SLOW)
@@ -131,6 +154,11 @@ class Drivers(unittest.TestCase):
             w.cancel_when_hanging()
         for w in workers:
             w.until(lambda w=w: w.handled() == ["stream"])
+
+    def test_an_error_beside_an_open_result_is_recorded(self):
+        for w in self.start(KINDS, "leave", route=ONE_ATTEMPT):
+            w.until(lambda w=w: any(w.name in line and "the real error" in line for line in w.lines))
+            self.expect_next(w)
 
     def test_a_hung_commit_hook_frees_its_connection(self):
         [w] = self.start(["django" if MYSQL else "django pool"], "hook", concurrency=1)
