@@ -88,6 +88,8 @@ type Touched struct {
 	// Left is the reason why the message was left unchanged. It is empty if it was, and on a dry
 	// run.
 	Left string `json:"left,omitempty"`
+	// Order is set if a retry sends the message after later ones of its key, or may do so.
+	Order Order `json:"order,omitempty"`
 }
 
 // Result is the result of an action.
@@ -275,13 +277,18 @@ type Counts struct {
 	Expired int64 `json:"expired,omitempty"`
 	// OutOfOrder counts the messages that may arrive after later messages of their key.
 	OutOfOrder int64 `json:"out_of_order,omitempty"`
+	// Overtaken and OrderUnknown are the parts of a retry's OutOfOrder with that Order. Such a message can
+	// overwrite newer data, so check both counts of a dry run first.
+	Overtaken    int64 `json:"overtaken,omitempty"`
+	OrderUnknown int64 `json:"order_unknown,omitempty"`
 }
 
 // detach copies the maps before they change, because Request.Progress may have kept the earlier ones.
 func (c *Counts) detach() { c.States, c.Routes = maps.Clone(c.States), maps.Clone(c.Routes) }
 
 // add counts a message that the request changes.
-func (c *Counts) add(r *Request, m *Item, now time.Time) {
+func (c *Counts) add(r *Request, t *Touched, now time.Time) {
+	m := &t.Item
 	if c.States == nil {
 		c.States, c.Routes = map[outbox.State]int64{}, map[string]int64{}
 	}
@@ -296,14 +303,20 @@ func (c *Counts) add(r *Request, m *Item, now time.Time) {
 	case r.Action == Discard:
 		count(&c.Unsent, m.Replay == 0)
 		count(&c.NotDue, m.Replay == 0 && notDue)
-	case notDue && (passedOver(m) || m.State == outbox.StateDiscarded && m.Replay == 0 && !r.SendEarly):
+	case r.reschedules(m, now):
 		c.Rescheduled++
 	default:
-		holdsKey := m.Holds || m.Replay == 0 && (m.State == outbox.StateRetrying || m.State == outbox.StatePending)
 		count(&c.Early, notDue)
 		count(&c.Expired, r.Action.revives(m, now))
-		count(&c.OutOfOrder, m.Key != "" && !holdsKey)
+		count(&c.OutOfOrder, t.Order != "" || r.Action == Replay && m.Key != "")
+		count(&c.Overtaken, t.Order == Overtaken)
+		count(&c.OrderUnknown, t.Order == OrderUnknown)
 	}
+}
+
+// reschedules reports whether a retry or a replay lets the message wait for its NotBefore.
+func (r *Request) reschedules(m *Item, now time.Time) bool {
+	return m.NotBefore.After(now) && (passedOver(m) || m.State == outbox.StateDiscarded && m.Replay == 0 && !r.SendEarly)
 }
 
 // addRoute counts a message by its route, after add.

@@ -22,8 +22,9 @@ type messageChange struct {
 	admin     *Admin
 	freed     freedKeys
 	revoked   revocations
-	cancelled discarded // nil unless the action is a discard on several routes
-	at        foundIn   // the current shard
+	cancelled discarded   // nil unless the action is a discard on several routes
+	at        foundIn     // the current shard
+	order     *orderCheck // nil until a retry needs it
 	postponed
 }
 
@@ -84,6 +85,9 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 	if err := c.freed.read(ctx, a.store, op, touched); err != nil {
 		return err
 	}
+	if err := c.checkOrder(ctx, touched); err != nil {
+		return err
+	}
 	var page []*Touched
 	for i := range touched {
 		switch t := &touched[i]; {
@@ -129,7 +133,7 @@ func (c *messageChange) change(ctx context.Context, page []*Touched) (err error)
 			t.Left = "it is in flight, or its state has just changed"
 			continue
 		}
-		result.Counts.add(r, &t.Item, c.layout.Now)
+		result.Counts.add(r, t, c.layout.Now)
 		result.Counts.addRoute(r.Action, &t.Item)
 		result.Behind += c.freed.add(&t.Item)
 		if c.cancelled != nil {

@@ -65,7 +65,7 @@ func (run *actionRun) progress() error {
 // report counts an item unless it was left unchanged, and calls Request.Each.
 func (run *actionRun) report(t Touched) {
 	if t.Left == "" {
-		run.result.Counts.add(run.request, &t.Item, run.layout.Now)
+		run.result.Counts.add(run.request, &t, run.layout.Now)
 	}
 	if run.request.Each != nil {
 		run.request.Each(t)

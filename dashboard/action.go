@@ -99,6 +99,9 @@ func (a action) Effects() []string { return adminview.Effects(a.Action, a.Counts
 // Freed warns about the blocked messages that a discard lets go.
 func (a action) Freed() []string { return adminview.Freed(a.Action, a.Behind, a.State == ready) }
 
+// Overtaken warns about the messages that a retry sends after later ones of their keys.
+func (a action) Overtaken() []string { return adminview.Overtaken(a.Counts) }
+
 // FailedElsewhere warns about the routes that would still send messages that have failed on another.
 func (a action) FailedElsewhere() []string { return adminview.FailedElsewhere(a.Counts) }
 
@@ -271,7 +274,7 @@ func (d *Dashboard) act(ctx context.Context, a *action, r admin.Request) {
 		a.Error += ". To continue, start a new action."
 	case r.DryRun:
 		a.State, a.found, a.readyAt = ready, result.Found, time.Now()
-		a.failedOn, a.Warnings = result.FailedOn, slices.Concat(a.Warnings, a.FailedElsewhere())
+		a.failedOn, a.Warnings = result.FailedOn, slices.Concat(a.Warnings, a.FailedElsewhere(), a.Overtaken())
 	default:
 		a.State = done
 	}

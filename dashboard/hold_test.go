@@ -94,3 +94,19 @@ func TestAdviceForAFailedMessageSaysThatItsKeyContinues(t *testing.T) {
 		f.wantSent("paid")
 	})
 }
+
+func TestRetryWarnsOfAnOvertakenMessageBeforeItStarts(t *testing.T) {
+	const warning = "1 message has been overtaken"
+	const order = `POST /api/v1/actions {"action":"retry","filter":{"route":"r"}}`
+	form := func(f *failedOrder) string {
+		return "GET " + ask(f.d, "POST /actions?route=r action=retry").Header().Get("Location")[1:]
+	}
+	withFailedOrder(t, relay.Release, func(f *failedOrder) {
+		shows(f.T, f.d, form(f), `data-state="ready"`, warning, "can overwrite newer data", "discard such a message")
+		shows(f.T, f.d, order, `"state":"ready"`, `"warnings":["`+warning, `"overtaken":1`)
+	})
+	withFailedOrder(t, relay.Hold, func(f *failedOrder) {
+		lacks(f.T, f.d, form(f), "overtaken")
+		lacks(f.T, f.d, order, "overtaken")
+	})
+}

@@ -409,6 +409,7 @@ components:
         sent: {type: integer, format: int64, description: "Since the relay started"}
         rate: {type: number, description: "Messages a second"}
         max_attempts: {type: integer, format: int64, description: "After these a message fails"}
+        unordered: {type: boolean, description: "The route has order: none"}
         stalled: {type: string, description: "Why the handler makes no progress"}
         first_wait_seconds: {type: number, description: "The wait after the first attempt"}
         longest_wait_seconds: {type: number, description: "The limit of the wait between two attempts"}
@@ -571,6 +572,7 @@ components:
         replay: {type: integer, format: int64}
         changed: {type: boolean, description: "Only in Action.skipped"}
         left: {type: string, description: "Only in Action.skipped: the reason"}
+        order: {type: string, enum: [overtaken, unknown, racing], description: "Only in Action.skipped of a retry"}
     Message:
       type: object
       required: [id, place, topic, key, type, content_type, headers, created_at, in_log, payload, routes, history]
@@ -736,6 +738,8 @@ components:
         early: {type: integer, format: int64, description: "Sent before they are due"}
         expired: {type: integer, format: int64, description: "Sent after their expiry"}
         out_of_order: {type: integer, format: int64, description: "May arrive after later messages of their key"}
+        overtaken: {type: integer, format: int64, description: "Retried after later messages of their key were sent, so they can overwrite newer data"}
+        order_unknown: {type: integer, format: int64, description: "Retried, and perhaps overtaken: later messages are deleted, or too many to search"}
     Actions:
       type: object
       required: [actions]
@@ -761,6 +765,6 @@ components:
         audit_id: {type: integer, format: int64}
         by: {type: string}
         error: {type: string}
-        warnings: {type: array, items: {type: string}, description: "Such as an empty filter field that was ignored"}
+        warnings: {type: array, items: {type: string}, description: "Such as overtaken messages, or an empty filter field that was ignored"}
         examples: {type: array, items: {$ref: "#/components/schemas/Item"}}
         skipped: {type: array, items: {$ref: "#/components/schemas/Item"}, description: "The first 100"}

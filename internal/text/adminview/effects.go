@@ -73,7 +73,6 @@ func Effects(action admin.Action, c admin.Counts) (sentences []string) {
 	switch action {
 	case admin.Retry:
 		add(all > 0, "Each message gets a full set of attempts.")
-		add(c.OutOfOrder > 0, "If later messages of its key were already sent, it arrives after them.")
 	case admin.Release:
 		add(all > 0, "The failed messages stay failed. Consumers get the later messages of their keys without them.")
 	case admin.Discard:
@@ -88,6 +87,22 @@ func Effects(action admin.Action, c admin.Counts) (sentences []string) {
 		add(all > again, "Skipped and unrouted messages are sent for the first time, after those that the route has already sent. "+
 			"They keep their key order, unless the route has order: none.")
 		add(all > 0, "A message that has been sent cannot be recalled.")
+	}
+	return sentences
+}
+
+// Overtaken warns about the messages that a retry sends after later ones of their keys, or returns nil.
+func Overtaken(c admin.Counts) (sentences []string) {
+	if n := c.Overtaken; n > 0 {
+		sentences = append(sentences, phrase.Count(n, "message")+phrase.Choose(n, " has", " have")+" been overtaken: later messages of the same key were already sent. "+
+			"A retry delivers "+phrase.Choose(n, "it", "them")+" after those, and can overwrite newer data.")
+	}
+	if n := c.OrderUnknown; n > 0 {
+		sentences = append(sentences, "For "+phrase.Count(n, "message")+", it is not known whether later messages of the same key were sent: "+
+			"retention may have deleted them, or there are too many to search. If they were, a retry can overwrite newer data.")
+	}
+	if sentences != nil {
+		sentences = append(sentences, "To keep the newer data, discard such a message on its route instead. If consumers need its change, enqueue the current state.")
 	}
 	return sentences
 }

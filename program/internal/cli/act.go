@@ -35,7 +35,9 @@ type retryCommand struct {
 }
 
 func (*retryCommand) Help() string {
-	return `Retries failed messages now, and resets their attempt count. With --state or message IDs, it also retries retrying, expired and discarded messages, and pending ones that were postponed. Unless a message blocks its key (on_failure: hold), it may arrive after later messages of that key. Without --route, the command applies to all routes.
+	return `Retries failed messages now, and resets their attempt count. With --state or message IDs, it also retries retrying, expired and discarded messages, and pending ones that were postponed. Without --route, the command applies to all routes.
+
+A message that blocks its key keeps its place. Any other may have been overtaken by later messages of its key, and can then overwrite newer data. The command says so before it changes anything, and in a terminal it asks. --dry-run marks these messages.
 
 A discarded message that is not yet due is scheduled again. Messages past their expiry are skipped. IDs, --state expired and --include-expired remove the expiry instead, even if it has not passed yet.
 
@@ -126,7 +128,8 @@ func (a *actFlags) act(p *process, ctx context.Context, request admin.Request) e
 		request.DryRun, request.By, request.Note = a.DryRun, a.who(), a.Note
 		request.Wide = len(request.Filter.States) > 0
 		mayHitOtherRoutes := request.Action == admin.Discard && a.Route == "" && len(layout.Routes) > 1
-		if !a.DryRun && !a.Yes && (len(a.Messages) == 0 || mayHitOtherRoutes) {
+		mayAsk := !a.Yes && (len(a.Messages) == 0 || mayHitOtherRoutes)
+		if !a.DryRun && (mayAsk || request.Action == admin.Retry) {
 			if request.Among, err = a.mayAct(ctx, o, request); err != nil {
 				return err
 			}
@@ -135,8 +138,9 @@ func (a *actFlags) act(p *process, ctx context.Context, request admin.Request) e
 	})
 }
 
-// mayAct asks the operator to confirm an action on more than one message that a filter selects, or a
-// discard that loses more than it names. It returns the messages that the question was about.
+// mayAct asks the operator to confirm an action on more than one message that a filter selects, a discard
+// that loses more than it names, or a retry of an overtaken message. A script only gets a warning for the
+// last. It returns the messages that the question or the warning was about.
 func (a *actFlags) mayAct(ctx context.Context, o *office, request admin.Request) (*admin.Found, error) {
 	request.DryRun = true
 	result, err := o.actWithProgress(ctx, request)
@@ -144,8 +148,10 @@ func (a *actFlags) mayAct(ctx context.Context, o *office, request admin.Request)
 		return nil, err
 	}
 	isBulk := len(a.Messages) == 0 && result.Matched > 1
-	if !isBulk && !adminview.NeedsConsent(&request.Filter, result.Counts) {
-		return result.Found, nil
+	overtaken := adminview.Overtaken(result.Counts)
+	asks := isBulk || adminview.NeedsConsent(&request.Filter, result.Counts) || overtaken != nil && o.p.Terminal
+	if a.Yes || !asks {
+		return result.Found, printLines(o.p.Stderr, overtaken...)
 	}
 	what := string(request.Action) + " " + phrase.Count(result.Matched, adminview.Noun(request.Filter))
 	if result.CauseText != "" {
@@ -153,6 +159,7 @@ func (a *actFlags) mayAct(ctx context.Context, o *office, request admin.Request)
 	}
 	details := append(countLines(result.Counts, result.SkippedExpired), adminview.Effects(request.Action, result.Counts)...)
 	details = append(details, adminview.Freed(request.Action, result.Behind, true)...)
+	details = append(details, overtaken...)
 	next := "use --dry-run to list them, or --yes to do it"
 	if warning := a.failedElsewhere(o, &request, result); warning != nil {
 		details, next = append(details, warning...), "use --route to choose one route, or --yes to discard on all of them"
@@ -219,6 +226,9 @@ func (a *actFlags) carryOut(ctx context.Context, o *office, request admin.Reques
 // notes returns the lines that follow a result. listed counts the messages that matched, including skipped ones.
 func (a *actFlags) notes(ctx context.Context, o *office, request *admin.Request, result admin.Result, listed int) []string {
 	lines := adminview.Freed(request.Action, result.Behind, request.DryRun)
+	if request.DryRun {
+		lines = append(lines, adminview.Overtaken(result.Counts)...)
+	}
 	switch {
 	case listed == 0:
 		return a.explainNoMatch(ctx, o, request)

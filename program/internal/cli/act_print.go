@@ -35,6 +35,8 @@ type actTable struct {
 	skipped, neverRouted int // neverRouted is the part of skipped that was discarded while unrouted
 }
 
+var orderNotes = map[admin.Order]string{admin.Overtaken: "overtaken", admin.OrderUnknown: "may be overtaken"}
+
 func (a *actTable) each(m admin.Touched) {
 	if !a.dry && m.Changed {
 		return // the number at the end includes it
@@ -50,6 +52,8 @@ func (a *actTable) each(m admin.Touched) {
 		if m.Route == "" && m.State == outbox.StateDiscarded {
 			a.neverRouted++
 		}
+	} else if note := orderNotes[m.Order]; note != "" {
+		cells = append(cells, note)
 	}
 	a.t.row(cells...)
 	if a.rows++; a.rows%1000 == 0 {

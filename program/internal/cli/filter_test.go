@@ -44,7 +44,7 @@ func TestRetryRespectsSchedulesAndExpiry(t *testing.T) {
 		}
 		o.run(0, "discard --route r --yes", "by state: 1 scheduled, 3 failed", "not yet due: 1")
 		undo := "retry --route r --state discarded"
-		counts := []string{"by state: 2 discarded", "scheduled for the original time: 1", "out of order: 1", "expired, and skipped: 2"}
+		counts := []string{"by state: 2 discarded", "scheduled for the original time: 1", "expired, and skipped: 2"}
 		o.run(0, undo+" --dry-run", counts...)
 		o.run(2, undo, counts...)
 		o.run(0, undo+" --yes", counts...)

@@ -116,7 +116,8 @@ func (o idleOutbox) json(line string) (out jsonOutput) {
 	o.Helper()
 	_, stdout, stderr := postrider("", append(strings.Fields(line), "--json", "--db", o.db)...)
 	isTopicNote := strings.HasPrefix(stderr, "note: --topic ") && strings.Count(stderr, "\n") == 1
-	if err := json.Unmarshal([]byte(stdout), &out); err != nil || (stderr != "" && !isTopicNote) {
+	isOrderWarning := strings.Contains(stderr, "can overwrite newer data") && !strings.Contains(line, "--dry-run")
+	if err := json.Unmarshal([]byte(stdout), &out); err != nil || (stderr != "" && !isTopicNote && !isOrderWarning) {
 		o.Fatalf("%s: %v: %s", line, err, stderr)
 	}
 	return out
