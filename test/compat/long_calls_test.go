@@ -24,7 +24,7 @@ func TestDiscardsDuringLongCallsInAnUpgradeAndARollback(t *testing.T) {
 		var relays []*programs.Process
 		for i, binary := range []string{released, programs.Postrider, released} {
 			d.Binary = binary
-			relays = append(relays, d.Start("--lease 1m --to "+r.hook.URL))
+			relays = append(relays, d.Start("--lease 1m --change-route --to "+r.hook.URL)) // the rollback ends on_failure: hold
 			if i > 0 {
 				relays[i-1].End(syscall.SIGTERM)
 				r.awaitNewHolder()
