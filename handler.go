@@ -46,6 +46,9 @@ type Handler struct {
 
 type sealed = typed.Sealed
 
+// NoTimeout is the HandlerOptions.Timeout of a handler that may run for any time.
+const NoTimeout = inbox.NoTimeout
+
 // HandlerOptions are the optional settings of a Handler. relay.Route describes most of them in detail.
 // A duration that is set must be at least a millisecond.
 type HandlerOptions struct {
@@ -61,7 +64,8 @@ type HandlerOptions struct {
 	// value means none.
 	RetryJitter float64
 	// Timeout cancels the context of a handler call, or of a batch, after this duration. The default
-	// is no limit. For Publish it is relay.Route.PublishTimeout.
+	// is 10 minutes, and NoTimeout means no limit. With From, the default is no limit. For Publish it
+	// is relay.Route.PublishTimeout.
 	Timeout time.Duration
 	// Concurrency is the maximum number of concurrent calls in this process. The default is 8.
 	Concurrency int

@@ -257,6 +257,7 @@ func TestInvalidHandlersAreRefused(t *testing.T) {
 		"MaxAttempts is both 1 and 2":                 {Orders.Handle("a", bill, options{MaxAttempts: 1}), Refunds.Handle("a", payBack, options{MaxAttempts: 2})},
 		"BatchSize does not apply to HandleWithoutTx": {Orders.HandleWithoutTx("a", mail, options{BatchSize: 2})},
 		"BatchSize 1001 is not between":               {Orders.HandleBatch("a", countOrders, options{BatchSize: 1001})},
+		"NoTimeout does not apply to Publish":         {Orders.Publish("a", publisher, options{Timeout: postrider.NoTimeout})},
 		"Timeout -1s is negative":                     {Orders.Handle("a", bill, options{Timeout: -time.Second})},
 		"Timeout 30ns is below a millisecond":         {Orders.Publish("a", publisher, options{Timeout: 30})},
 		"such as 5 * time.Second":                     {Orders.Handle("a", bill, options{RetryInitial: 5})},

@@ -40,8 +40,9 @@ type Reserver interface {
 // handling a message, only that message's key waits, and uses no attempt. The same holds after
 // outbox.Snooze.
 //
-// effect has no time limit, unless you add Timeout. Its context ends if the relay loses its lease, and
-// half a lease after a shutdown or a pause begins. relay.Config.Drain extends that.
+// effect has a timeout of 10 minutes, unless Timeout, another middleware or Route.PublishTimeout sets a
+// deadline. Its context also ends if the relay loses its lease, and half a lease after a shutdown or a
+// pause begins. relay.Config.Drain extends that.
 // Timeout always uses an attempt, whereas Route.PublishTimeout uses one only while other messages succeed.
 //
 // If effect has not returned a second after its context ended, it is abandoned: its transaction is
@@ -56,10 +57,10 @@ type Reserver interface {
 func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.Message) error, around ...Middleware) outbox.Publisher {
 	handler := &once[Tx]{store: i.store, consumer: i.name, effect: effect, logger: i.options.Logger, inRelay: true}
 	p := &publisher{
-		handle: Recover(Chain(handler.handle, around...)),
 		inbox:  contract.Inbox{Name: i.name, Store: i.store},
 		logger: i.options.Logger,
 	}
+	p.handle = Recover(Chain(p.withDefaultTimeout(handler.handle), around...))
 	p.inbox.Attach = p.attach
 	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) {
 		return contract.Recorded(ctx, i.store, i.name, id)

@@ -17,9 +17,15 @@ import (
 // ignores its context cannot be undone. If a late handler returns no error, the message is done.
 //
 // In Inbox.Publisher, the wait for a database connection does not count, and a handler that ignores
-// its context is abandoned.
+// its context is abandoned. There it replaces the default of 10 minutes, which NoTimeout turns off.
 func Timeout(d time.Duration) Middleware {
-	tooLong := fmt.Errorf("the handler took longer than %s: %w", d, context.DeadlineExceeded)
+	if d == NoTimeout {
+		return withoutDefaultTimeout
+	}
+	return timeoutWithCause(d, tookLongerThan(d))
+}
+
+func timeoutWithCause(d time.Duration, tooLong error) Middleware {
 	return func(handle Handler) Handler {
 		return func(ctx context.Context, m outbox.Message) error {
 			ctx, cancel := withTimeout(ctx, d, tooLong)

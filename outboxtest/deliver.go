@@ -99,6 +99,11 @@ func attemptOf(route relay.Route, m outbox.Message, number int) contract.Attempt
 
 // publish makes one call. The messages of a batch all have the same result.
 func publish(ctx context.Context, route relay.Route, msgs ...outbox.Message) error {
+	if route.PublishTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, route.PublishTimeout)
+		defer cancel()
+	}
 	results := route.Publisher.Publish(ctx, msgs)
 	if len(results) != len(msgs) {
 		return fmt.Errorf("route %s: the publisher returned %d results, want %d", route.Name, len(results), len(msgs))

@@ -45,7 +45,7 @@ func (w *worker) callLogger(msgs []outbox.Message) func() *slog.Logger {
 	}
 }
 
-// describeLongCall returns the warning about a running call, or "". progress may be nil.
+// describeLongCall returns the warning about a running call, or "". A handler within its timeout is healthy. progress may be nil.
 func describeLongCall(progress *contract.Progress, messages int, began, now time.Time) (text, fix string) {
 	deadline, hasTimeout := progress.Deadline()
 	switch {
@@ -53,6 +53,8 @@ func describeLongCall(progress *contract.Progress, messages int, began, now time
 		return "", ""
 	case hasTimeout && now.Sub(deadline) > admission.OverdueAfter:
 		return "a handler has not returned after its timeout, so its key and its slot wait", "make the handler return when it is cancelled" + fixDeadConnection
+	case hasTimeout:
+		return "", ""
 	case now.Sub(began) > longCall && messages > 1:
 		return "a batch has been running for a long time, and later messages of its keys wait; any of its messages may be the cause",
 			"if it hangs, or its connection has stopped answering, give it a timeout and restart the process; its messages are then handled one at a time"

@@ -35,8 +35,8 @@ func newPool(t *testing.T, size int) pooledInbox {
 	return pooledInbox{pgstore.SQLInbox{DB: db}}
 }
 
-func (p pooledInbox) route(name string, handle inbox.Handler) relay.Route {
-	route := orders(inbox.New(p, name, inbox.Options{}).Publisher(func(ctx context.Context, _ *sql.Tx, m outbox.Message) error { return handle(ctx, m) }))
+func (p pooledInbox) route(name string, handle inbox.Handler, around ...inbox.Middleware) relay.Route {
+	route := orders(inbox.New(p, name, inbox.Options{}).Publisher(func(ctx context.Context, _ *sql.Tx, m outbox.Message) error { return handle(ctx, m) }, around...))
 	route.Name = name
 	return route
 }
@@ -92,7 +92,7 @@ func TestLogNamesAFullPool(t *testing.T) {
 		var log strings.Builder
 		store := memstore.New(memstore.Options{})
 		numbers(t, store, 20, "")
-		_, stop := start(t, relay.Config{Store: store, Logger: slog.New(slog.NewTextHandler(&log, nil)), Routes: []relay.Route{newPool(t, 4).route("hung", taking(time.Hour))}})
+		_, stop := start(t, relay.Config{Store: store, Logger: slog.New(slog.NewTextHandler(&log, nil)), Routes: []relay.Route{newPool(t, 4).route("hung", taking(time.Hour), inbox.Timeout(inbox.NoTimeout))}})
 		time.Sleep(65 * time.Second)
 		_ = stop() // it cancels the handlers
 		synctest.Wait()

@@ -132,8 +132,11 @@ func (g *group) check() error {
 		CheckDuration("Timeout", o.Timeout),
 		CheckDuration("InboxRetention", o.InboxRetention),
 	)
-	if o.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("the option Timeout %v is negative", o.Timeout))
+	if o.Timeout < inbox.NoTimeout {
+		errs = append(errs, fmt.Errorf("the option Timeout %v is negative: for no limit, use NoTimeout", o.Timeout))
+	}
+	if o.Timeout == inbox.NoTimeout && g.kind == Publish {
+		errs = append(errs, errors.New("NoTimeout does not apply to Publish: leave the option Timeout out"))
 	}
 	if o.InboxRetention < relay.Keep {
 		errs = append(errs, fmt.Errorf("the option InboxRetention %v is negative", o.InboxRetention))

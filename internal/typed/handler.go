@@ -59,7 +59,7 @@ func (h handler) route() relay.Route {
 	case h.kind.takesBatches() && h.consumer == nil:
 		route.Publisher = h.batchPublisher()
 	default:
-		route.Publisher = h.describe(h.inbox().publisher(h.handleOne, h.middleware(h.timeout)...))
+		route.Publisher = h.describe(h.inbox().publisher(h.handleOne, h.middleware(h.waiveDefault, h.timeout)...))
 	}
 	return route
 }
@@ -98,11 +98,21 @@ func (h handler) skip(next inbox.Handler) inbox.Handler {
 	}
 }
 
+// timeout applies the option Timeout. Without it, the publisher of package inbox has the default.
 func (h handler) timeout(next inbox.Handler) inbox.Handler {
 	if h.options.Timeout == 0 {
 		return next
 	}
 	return inbox.Timeout(h.options.Timeout)(next)
+}
+
+// waiveDefault turns the default timeout off if the handler has its own. So it does for the handler of a broker,
+// which has a publisher only in a test.
+func (h handler) waiveDefault(next inbox.Handler) inbox.Handler {
+	if h.options.Timeout == 0 && h.consumer == nil {
+		return next
+	}
+	return inbox.Timeout(inbox.NoTimeout)(next)
 }
 
 func (h handler) handleOne(ctx context.Context, tx any, m outbox.Message) error {
@@ -209,12 +219,12 @@ func (h handler) callInbox() *inbox.Inbox[struct{}] {
 }
 
 func (h handler) callPublisher() outbox.Publisher {
-	p := h.describe(h.callInbox().Publisher(h.call, h.middleware()...))
+	p := h.describe(h.callInbox().Publisher(h.call, h.middleware(h.waiveDefault)...))
 	p.inbox.Recorded = sideeffect.InboxOf(h.store, h.name).Known
 	return p
 }
 
-// call runs the function between the check of the inbox and the record. Only the function has the timeout.
+// call runs the function between the check of the inbox and the record. Only the function has the option Timeout.
 func (h handler) call(ctx context.Context, _ struct{}, m outbox.Message) error {
 	function := h.timeout(func(ctx context.Context, m outbox.Message) error { return h.handleOne(ctx, nil, m) })
 	log := h.settings.Logger.With("consumer", h.name)

@@ -15,6 +15,8 @@ export interface Prefetched {
 export class Call {
   /** When the handler started. Until then the call waits for a connection. */
   begunAt?: number;
+  /** The relay cancels the call so long after `begunAt`. */
+  timeoutMs = Infinity;
   /** Runs when the call is cancelled. */
   onCancel?: (reason: Error) => void;
   /** Runs when a cancelled handler has had its time. `terminated`: the relay has ended its session. */

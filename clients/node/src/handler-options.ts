@@ -6,7 +6,7 @@ import { refuse } from './message.js';
 export interface HandlerOptions {
   /** How many calls of a handler are in progress at once. The default is 8. The pool's size may lower it. */
   concurrency?: number;
-  /** Cancels a handler after this time, which spends an attempt. By default there is no limit. */
+  /** Cancels a handler after this time, which spends an attempt. The default is 600. Infinity means no limit. */
   timeoutSeconds?: number;
   /** Attempts, including the first, before a message fails. The default is 10. */
   maxAttempts?: number;
@@ -44,7 +44,7 @@ const integerUpTo = (most: number): Rule => [
 
 const rules: Record<keyof HandlerOptions, Rule> = {
   concurrency: positive,
-  timeoutSeconds: positive,
+  timeoutSeconds: [(value) => typeof value === 'number' && value > 0, 'a positive number, or Infinity for no limit'],
   maxAttempts: integerUpTo(1_000_000),
   backoff: object,
   rate: notNegative,

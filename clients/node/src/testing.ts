@@ -35,6 +35,8 @@ const maxRounds = 100;
 
 /** A longer timer would fire at once. */
 const maxTimerMs = 2 ** 31 - 1;
+/** The relay's default. */
+const defaultTimeoutSeconds = 600;
 
 /**
  * Runs the handlers in `tx` on the messages that it has enqueued, and on those that the handlers enqueue
@@ -179,9 +181,9 @@ class TestRoute {
   private async runHandler(incoming: Incoming[]): Promise<void> {
     const { tx, runner } = this;
     const call = new Call(runner.name);
-    const seconds = runner.options.timeoutSeconds;
+    const seconds = runner.options.timeoutSeconds ?? defaultTimeoutSeconds;
     const cancel = (): void => call.cancel(new Error(`the handler took longer than ${seconds}s`));
-    const timer = seconds ? setTimeout(cancel, Math.min(1000 * seconds, maxTimerMs)) : undefined;
+    const timer = seconds < Infinity ? setTimeout(cancel, Math.min(1000 * seconds, maxTimerMs)) : undefined;
     try {
       await promised(runner.run(tx, incoming, call));
     } finally {

@@ -173,10 +173,11 @@ function commonSchema(o: AnyOptions, runners: Runner[]): string | undefined {
 
 function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler {
   const { name, topics, options, kind, batchSize } = runner;
+  const timeoutSeconds = options.timeoutSeconds ?? defaults.timeoutSeconds;
   const start = {
     name,
     topics,
-    timeout_ms: milliseconds(options.timeoutSeconds ?? defaults.timeoutSeconds),
+    timeout_ms: timeoutSeconds === Infinity ? 0 : milliseconds(timeoutSeconds),
     route: routeOf(options, routeOf(defaults)),
     batch_size: batchSize,
     transaction: kind === 'handleWithoutTx' ? false : undefined,
@@ -192,6 +193,7 @@ export function sharedStart(
   return {
     database_url: databaseUrl,
     drain_ms: milliseconds(o.drainSeconds),
+    timeout_option: 'timeoutSeconds (Infinity means no limit)',
     settings: { ...o.settings, schema: schema || undefined },
   };
 }

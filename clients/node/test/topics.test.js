@@ -284,6 +284,21 @@ test('a call that outlives its relay is not started again', async (t) => {
   assert.deepEqual(events, ['start a', 'end a', 'start b', 'end b']);
 });
 
+test('a call has the default timeout unless that is off, and a prompt one sends no line for it', async (t) => {
+  const timed = topic('timed');
+  const binary = script('tapped', 'exec postrider "$@" < <(exec tee timed.in) > >(exec tee timed.out)');
+  let calls = 0;
+  const count = () => void calls++;
+  await send([timed, 'a']);
+  await start(t, [timed.handle('timed-default', count), timed.handleWithoutTx('timed-off', count, { timeoutSeconds: Infinity })], { binary });
+  const lines = (file, type) => readFileSync(file, 'utf8').split('\n').slice(0, -1).map((line) => JSON.parse(line)).filter((line) => line.type === type);
+  await until(() => assert.deepEqual([calls, lines('timed.in', 'result').length, lines('timed.out', 'deliver').length], [2, 2, 2]));
+  const timeouts = Object.fromEntries(lines('timed.out', 'deliver').map((line) => [line.handler, line.timeout_ms]));
+  assert.deepEqual(timeouts, { 'timed-default': 600_000, 'timed-off': undefined });
+  assert.equal(lines('timed.in', 'begin').length, lines('timed.in', 'ask').length);
+  assert.match(lines('timed.in', 'start')[0].timeout_option, /timeoutSeconds/);
+});
+
 test('typed options become route settings that the relay accepts', async (t) => {
   const handlers = [topic('options').handleWithoutTx('options', () => {}, {
     concurrency: 2, timeoutSeconds: 1.5, backoff: { initialSeconds: 0.5, factor: 3, maxSeconds: 60, jitter: 0 }, rate: 10, totalRate: 20,
@@ -364,6 +379,15 @@ test('drain cancels a handler after its timeout, and only a call can succeed lat
   assert.deepEqual(await effects('slow', tx), []);
   assert.equal(await drain(tx, slow.handleWithoutTx('slow-call', outlast, options)), 1);
   assert.deepEqual(reasons, Array(2).fill('the handler took longer than 0.01s'));
+}));
+
+test('drain has the default timeout unless that is off', (t) => rolledBack(async (tx) => {
+  const endless = topic('endless');
+  const timers = t.mock.method(globalThis, 'setTimeout');
+  const longTimers = () => timers.mock.calls.map((call) => call.arguments[1]).filter((ms) => ms > 60_000);
+  await endless.enqueue(tx, 'k', 'a');
+  await drain(tx, [endless.handle('endless-default', () => {}), endless.handle('endless-off', () => {}, { timeoutSeconds: Infinity })]);
+  assert.deepEqual(longTimers(), [600_000]);
 }));
 
 test("follow-up messages are enqueued at the time of drain's clock", () => rolledBack(async (tx) => {

@@ -52,7 +52,7 @@ type handler struct {
 	Name        string `json:"name"`
 	Topic       string `json:"topic"`        // the name
 	Concurrency int    `json:"concurrency"`  // 1
-	TimeoutMS   int    `json:"timeout_ms"`   // none
+	TimeoutMS   int    `json:"timeout_ms"`   // 10 minutes
 	MaxAttempts int    `json:"max_attempts"` // 10
 	RetryMS     int    `json:"retry_ms"`     // the time between attempts; 50 ms
 	Kind        kind   `json:"kind"`         // the variant's

@@ -117,7 +117,7 @@ func TestLongHandlerWithinItsTimeoutStaysReady(t *testing.T) {
 }
 
 // This follows the advice of status for a frozen consumer.
-func TestRestartEndsAHungCallWithoutATimeout(t *testing.T) {
+func TestRestartEndsAHungCall(t *testing.T) {
 	each(t, withTransaction, func(t *testing.T, v variant) {
 		db := v.postgres(t)
 		d := description{LeaseMS: 2000, Handlers: []handler{{Name: "billing"}}}

@@ -40,7 +40,7 @@ class HandlerOptions(TypedDict, total=False):
     retry_factor: float  # multiplies each further delay; 2
     retry_max: timedelta | float  # the longest delay; 5 minutes
     concurrency: int  # calls at once in this process; 8
-    timeout: timedelta | float  # cancels a call, which spends an attempt
+    timeout: timedelta | float | None  # cancels a call, which spends an attempt; 10 minutes, and None is no limit
     rate: float  # messages per second in this process
     total_rate: float  # messages per second in all processes
     order: Literal["key", "none"]
@@ -133,7 +133,7 @@ def _checked_options(kind: Kind, name: str, options: Mapping[str, Any]) -> dict[
             raise TypeError(f"handler {name}: unknown option {option!r}: the options are {', '.join(known)}")
         if option in _COUNTS and (type(value) is not int or value < 1):
             raise ValueError(f"handler {name}: {option} must be a positive int")
-        if option in _DURATIONS:
+        if option in _DURATIONS and (option, value) != ("timeout", None):
             checked[option] = _seconds.positive(f"handler {name}: {option}", value)
         if option in _CHOICES and value not in _CHOICES[option]:
             raise ValueError(f"handler {name}: {option} must be {' or '.join(map(repr, _CHOICES[option]))}")

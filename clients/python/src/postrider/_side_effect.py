@@ -32,6 +32,7 @@ class SideEffect(Attempt):
     """Nothing could undo what it does. So a late success counts, even after it was abandoned."""
 
     timeout: Future[None] | None = None  # of a running handler in a thread; done once it has timed out
+    timer: threading.Timer | None = None  # completes `timeout`
 
     def run(self) -> None:
         try:
@@ -54,24 +55,27 @@ class SideEffect(Attempt):
 
     @contextmanager
     def interruptible(self) -> Iterator[None]:
-        if self.handler.timeout_ms is None:
+        if self.call.timeout_ms is None:
             yield
             return
         self.timeout = Future()
         token = _timeout.set(self.timeout)
         try:
-            with _django_statements.cancelling(self.timeout, self.handler.timeout_ms / 1000):
+            with _django_statements.cancelling(self.timeout, self.call.timeout_ms / 1000):
                 yield
         finally:
             _timeout.reset(token)
+            self.timeout = None
+            if self.timer:
+                self.timer.cancel()
 
     def interrupt(self) -> None:
         """Interrupt a cancelled thread's work, but not before its timeout: it may still finish and succeed."""
-        if self.timeout and self.handler.timeout_ms:
-            left = self.started_at + self.handler.timeout_ms / 1000 - time.monotonic()
-            timer = threading.Timer(left, self.timeout.set_result, args=(None,))
-            timer.daemon = True
-            timer.start()
+        if (timeout := self.timeout) and self.call.timeout_ms:
+            left = self.started_at + self.call.timeout_ms / 1000 - time.monotonic()
+            self.timer = threading.Timer(left, timeout.set_result, args=(None,))
+            self.timer.daemon = True
+            self.timer.start()
 
     @contextmanager
     def calling(self) -> Iterator[None]:
@@ -81,7 +85,7 @@ class SideEffect(Attempt):
             self.started_at = time.monotonic()
         try:
             with self.handler_context(), self.ambient.app_context(), self.ambient.checking_sessions():
-                self.call.begin(has_timeout=self.handler.timeout_ms is not None)
+                self.call.begin(has_own_timeout=bool(self.handler.timeout_ms))
                 yield
         finally:
             with self.lock:

@@ -99,7 +99,7 @@ def untyped_handler(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, 
         "topics": [h["topic"]],
         "handler": function_of(h, handle),
         "concurrency": h["concurrency"],
-        "timeout": timedelta(milliseconds=h["timeout_ms"]) or None,
+        **({"timeout": timedelta(milliseconds=h["timeout_ms"])} if h["timeout_ms"] else {}),
         "route": {
             "continue": h["continue"] or None,
             "retry": {"max_attempts": h["max_attempts"], "initial": delay, "max": delay},

@@ -405,6 +405,21 @@ class Events(unittest.TestCase):
         )
         self.assertRaisesRegex(ValueError, "elsewhere and third", self.work, handler, schema="third")
 
+    def test_a_call_has_the_default_timeout_unless_that_is_off(self):
+        topic, timeouts = new_topic(), []
+        send(topic, Step("a"))
+
+        def timeout_of(name, own, **defaults):
+            def note(message):
+                timeouts.append(postrider._attempt._current.get().timeout_ms)
+
+            self.work(topic.handle_without_tx(topic.name + name, **own)(note), **defaults)
+            return timeouts.pop()
+
+        self.assertEqual(timeout_of("default", {}), 600_000)
+        self.assertIsNone(timeout_of("off", {"timeout": None}, timeout=30))
+        self.assertIsNone(timeout_of("all-off", {}, timeout=None))
+
     def test_the_relay_takes_every_option(self):
         topic = new_topic()
         handler = topic.handle_without_tx(

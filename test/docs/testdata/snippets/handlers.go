@@ -26,7 +26,7 @@ func handlerOnSQLite(store *sqlitestore.Store, invoice func(context.Context, *sq
 func handlerOnPostgreSQL(pool *pgxpool.Pool) relay.Route {
 	billing := inbox.New(pgstore.Inbox{DB: pool}, "billing", inbox.Options{})
 	route := relay.Route{
-		Name: "billing", Topics: []string{"orders"}, Publisher: billing.Publisher(book, inbox.Timeout(time.Minute)),
+		Name: "billing", Topics: []string{"orders"}, Publisher: billing.Publisher(book),
 	}
 	return route
 }
