@@ -63,6 +63,8 @@ type Traffic struct {
 	// Stalled says why the route's handler makes no progress in this relay, and what to do. It is empty if
 	// the handler makes progress.
 	Stalled string `json:"stalled,omitempty"`
+	// Calls is nil unless the route has a handler.
+	Calls *Calls `json:"-"`
 	// At is the time of the report, by the database's clock.
 	At time.Time `json:"at"`
 }
@@ -79,6 +81,7 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		} `json:"troubles"`
 		Traffic []struct {
 			Route string `json:"route"`
+			Calls *Calls `json:"calls"`
 			Traffic
 		} `json:"traffic"`
 		Backlogs   []Backlog `json:"backlogs"`
@@ -96,7 +99,8 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		}
 	}
 	for _, t := range r.Traffic {
-		t.Relay, t.At = owner, at
+		t.Relay, t.At, t.Traffic.Calls = owner, at, t.Calls
+		t.Calls.shift(ahead)
 		if route := s.Route(t.Route); route != nil {
 			route.Traffic = append(route.Traffic, t.Traffic)
 		}

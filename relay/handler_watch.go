@@ -27,6 +27,7 @@ func (r *route) watchHandler(ctx context.Context) {
 			r.log.Error("calls that were cancelled have not returned, so they are abandoned and others take their slots; their keys still wait",
 				"calls", freed, "fix", "give what the handler waits for a timeout of its own")
 		}
+		r.reviewCalls(time.Now())
 		report := r.pool.admission.Review()
 		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= incident.RemindEvery {
 			warnedOfWait = time.Now()

@@ -110,6 +110,15 @@ func (res reservation) late(now time.Time) (by time.Duration, timedOut bool) {
 	return res.ticket.Late(now)
 }
 
+// isWithinTimeout reports whether the handler has begun, has a timeout, and may still run.
+func (res reservation) isWithinTimeout(now time.Time) bool {
+	if res.ticket == nil || res.ticket.Progress.Waiting() {
+		return false
+	}
+	deadline, ok := res.ticket.Progress.Deadline()
+	return ok && now.Sub(deadline) < admission.OverdueAfter
+}
+
 // abandoned notes that the handler no longer holds one of the route's slots.
 func (res reservation) abandoned() {
 	if res.ticket != nil {

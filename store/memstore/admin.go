@@ -179,7 +179,7 @@ func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, entry
 		if c == nil {
 			continue
 		}
-		pending, _ := c.pending(s.shards[shard])
+		pending, _, _ := c.pending(s.shards[shard])
 		removed.Pending += pending
 		removed.Parked += int64(len(c.parked))
 		c.token++ // this fences the lease

@@ -71,9 +71,10 @@ func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.Rou
 			}
 		}
 		r.Add(one)
-		n, oldest := c.pending(s.shards[shard])
+		n, oldest, unread := c.pending(s.shards[shard])
 		r.Pending, r.PendingEstimated = r.Pending-r.PendingEstimated-one.Unsettled+n, 0 // Add counts each number
 		setIfOlder(&r.OldestPending, oldest)
+		setIfOlder(&r.OldestUnread, unread)
 		c.countParked(&r, counts, countUpTo, now)
 		lastErrors = append(lastErrors, c.lastErrors()...)
 	}
@@ -99,8 +100,8 @@ func setIfOlder(at *time.Time, other time.Time) {
 }
 
 // pending counts the messages that the route has not read or not settled. It also returns when the
-// first of them was enqueued, or the zero time if there is none.
-func (c *cursor) pending(log []row) (count int64, oldest time.Time) {
+// first of them and the first unread one were enqueued, or the zero time if there is none.
+func (c *cursor) pending(log []row) (count int64, oldest, unread time.Time) {
 	waiting := c.unsettled.Clone()
 	waiting.Add(c.pos+1, int64(len(log)))
 	takes, v := map[string]bool{}, c.covered(cursorKey{})
@@ -121,8 +122,11 @@ func (c *cursor) pending(log []row) (count int64, oldest time.Time) {
 		if count++; count == 1 {
 			oldest = r.message.CreatedAt
 		}
+		if n > c.pos && unread.IsZero() {
+			unread = r.message.CreatedAt
+		}
 	}
-	return count, oldest
+	return count, oldest, unread
 }
 
 // countParked adds the parked messages to the counts. It counts up to upTo messages of each state.

@@ -22,6 +22,7 @@ var finders = []finder{
 	findReadOnly,
 	findSplitOrLockers,
 	findInboxHolders,
+	findHandlerBlockers,
 	findLogProblems,
 	findHidden,
 	findOverdue,

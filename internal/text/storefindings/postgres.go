@@ -79,6 +79,20 @@ func PostgresInboxHolder(holder Transaction) admin.Finding {
 	return orStandby(f, holder, "a consumer's message")
 }
 
+// PostgresHandlerBlocker reports a transaction for whose lock calls of handlers have waited since the given time.
+// table may be empty.
+func PostgresHandlerBlocker(holder Transaction, calls int64, table string, since time.Time) admin.Finding {
+	waiting := phrase.Count(calls, "call") + phrase.Choose(calls, " waits", " wait") + " for a lock"
+	if table != "" {
+		waiting += " on " + table
+	}
+	f := admin.Finding{Kind: admin.KindInbox, Since: since, Title: lockTitle("a handler")}
+	f = withText(f, phrase.Figure(waiting+", behind "+holder.Session+"."),
+		phrase.Fact("The wait counts against the handler's timeout. No message is lost."))
+	f = withSteps(f, phrase.Say(lockStep), phrase.SQL(holder.EndSQL(), endComment))
+	return orStandby(f, holder, "a handler")
+}
+
 // PostgresTimerHolder reports the transaction that has locked the first overdue timer.
 func PostgresTimerHolder(holder Transaction) admin.Finding {
 	f := describe(admin.KindTimersOverdue, timerTitle, "It belongs to "+holder.Session+".", phrase.Say(timerStep))

@@ -191,10 +191,10 @@ func CountUnsettled(routes []admin.RouteStatus, unsettled map[int][]Window, read
 	}
 	if err := read(all, func(shard, i int, topic string, n int64, oldest time.Time) {
 		s := &strata[i]
-		keepOlder(&s.oldestAny, oldest)
+		KeepOlder(&s.oldestAny, oldest)
 		if takes := s.takes[shard]; takes == nil || takes(topic) {
 			s.own += n
-			keepOlder(&s.oldest, oldest)
+			KeepOlder(&s.oldest, oldest)
 		}
 	}); err != nil {
 		return err
@@ -241,11 +241,11 @@ func (s stratum) correct() {
 		s.route.PendingEstimated += s.own
 	}
 	s.route.Pending += s.own - s.size
-	keepOlder(&s.route.OldestPending, s.oldest)
+	KeepOlder(&s.route.OldestPending, s.oldest)
 }
 
-// keepOlder sets at to the earlier of both times. A zero time counts as none.
-func keepOlder(at *time.Time, other time.Time) {
+// KeepOlder sets at to the earlier of both times. A zero time counts as none.
+func KeepOlder(at *time.Time, other time.Time) {
 	if !other.IsZero() && (at.IsZero() || other.Before(*at)) {
 		*at = other
 	}

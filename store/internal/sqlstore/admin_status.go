@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/postrider/postrider/admin"
@@ -206,15 +205,23 @@ func (r *statusReader) cursor(c *cursorStatus) error {
 	return r.oldest(route, s, set, match)
 }
 
-// oldest finds the oldest message that the route has not read or not settled. It looks at the next
-// 1000 messages. If none of them has a topic of the route, it takes the message after them instead.
+// oldest finds the oldest messages that the route has not read, and not settled.
 func (r *statusReader) oldest(route *admin.RouteStatus, s admin.ShardStatus, unsettled numset.Set, match func(string) bool) error {
 	ranges := unsettled.Ranges()
-	ranges = append(slices.Clone(ranges[:min(len(ranges), 100)]), numset.Range{First: s.Position + 1, Last: maxNumber})
+	read, readErr := r.firstIn(ranges[:min(len(ranges), 100)], s.Shard, match)
+	unread, unreadErr := r.firstIn([]numset.Range{{First: s.Position + 1, Last: maxNumber}}, s.Shard, match)
+	backlog.KeepOlder(&route.OldestUnread, unread)
+	backlog.KeepOlder(&route.OldestPending, cmp.Or(read, unread))
+	return cmp.Or(readErr, unreadErr)
+}
+
+// firstIn returns when the route's first message in the ranges was enqueued, or zero. It looks at 1000 messages
+// of a range. If none of them has a topic of the route, it takes the message after them instead.
+func (r *statusReader) firstIn(ranges []numset.Range, shard int, match func(string) bool) (time.Time, error) {
 	for _, numbers := range ranges {
 		var at int64
 		found, looked := false, 0
-		err := sqltx.EachRow(r.ctx, r.tx, logSQL(nextTopicsSQL, s.Shard), []any{numbers.First - 1, numbers.Last, lookAhead + 1}, func(scan func(...any) error) error {
+		err := sqltx.EachRow(r.ctx, r.tx, logSQL(nextTopicsSQL, shard), []any{numbers.First - 1, numbers.Last, lookAhead + 1}, func(scan func(...any) error) error {
 			if found {
 				return nil
 			}
@@ -227,16 +234,13 @@ func (r *statusReader) oldest(route *admin.RouteStatus, s admin.ShardStatus, uns
 			return nil
 		})
 		if err != nil {
-			return err
+			return time.Time{}, err
 		}
 		if found {
-			if t := time.UnixMicro(at).UTC(); route.OldestPending.IsZero() || t.Before(route.OldestPending) {
-				route.OldestPending = t
-			}
-			return nil
+			return time.UnixMicro(at).UTC(), nil
 		}
 	}
-	return nil
+	return time.Time{}, nil
 }
 
 func (r *statusReader) paused(scan func(...any) error) error {
