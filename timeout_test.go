@@ -8,8 +8,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider"
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outboxtest"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 func TestEachKindOfHandlerHasTheSameTimeoutInAWorkerAndInATest(t *testing.T) {
@@ -53,4 +56,22 @@ func TestEachKindOfHandlerHasTheSameTimeoutInAWorkerAndInATest(t *testing.T) {
 			t.Errorf("%s has the timeout %s, want %s", c.name, c.got, c.want)
 		}
 	}
+}
+
+func TestStatusFindsNothingInALongCallWithinItsTimeout(t *testing.T) {
+	testsize.Slow(t)
+	f := newFixture(t)
+	f.enqueue(order("k", "1"), order("k", "2"))
+	finish := make(chan struct{})
+	defer close(finish)
+	f.startWith(postrider.Options{Lease: 3 * time.Second}, Orders.Handle("billing", func(context.Context, pgx.Tx, postrider.Received[Order]) error {
+		<-finish
+		return nil
+	}))
+	const maxAge = time.Second
+	f.eventually("the old messages are not late", func() bool {
+		s, err := pgstore.NewAdmin(f.pool, "").Status(t.Context(), admin.StatusOptions{})
+		f.check(err)
+		return len(s.Routes) == 1 && admin.Age(s.Routes[0].OldestPending, s.At) > maxAge && len(s.Findings(maxAge)) == 0
+	})
 }

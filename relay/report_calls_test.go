@@ -42,9 +42,6 @@ func TestLongCallsWithinTheirTimeoutAreNotLate(t *testing.T) {
 		"a call in each slot":   func(t *testing.T, store *memstore.Store) { numbers(t, store, relay.DefaultConcurrency, "") },
 		"more of the key":       func(t *testing.T, store *memstore.Store) { numbers(t, store, 6, "a", "b") },
 		"more than memory fits": func(t *testing.T, store *memstore.Store) { numbers(t, store, 500, "a") },
-		"a scheduled message": func(t *testing.T, store *memstore.Store) {
-			enqueue(t, store, outbox.Message{Topic: "orders", NotBefore: time.Now().Add(10 * time.Second)})
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -1,5 +1,6 @@
 // Typed topics with a real relay, on the empty PostgreSQL or MySQL database in DATABASE_URL.
 import assert from 'node:assert/strict';
+import { createHook } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -288,7 +289,7 @@ test('a call has the default timeout unless that is off, and a prompt one sends 
   const timed = topic('timed');
   const binary = script('tapped', 'exec postrider "$@" < <(exec tee timed.in) > >(exec tee timed.out)');
   let calls = 0;
-  const count = () => void calls++;
+  const count = async () => void calls++;
   await send([timed, 'a']);
   await start(t, [timed.handle('timed-default', count), timed.handleWithoutTx('timed-off', count, { timeoutSeconds: Infinity })], { binary });
   const lines = (file, type) => readFileSync(file, 'utf8').split('\n').slice(0, -1).map((line) => JSON.parse(line)).filter((line) => line.type === type);
@@ -383,11 +384,12 @@ test('drain cancels a handler after its timeout, and only a call can succeed lat
 
 test('drain has the default timeout unless that is off', (t) => rolledBack(async (tx) => {
   const endless = topic('endless');
-  const timers = t.mock.method(globalThis, 'setTimeout');
-  const longTimers = () => timers.mock.calls.map((call) => call.arguments[1]).filter((ms) => ms > 60_000);
+  const delays = []; // the package ignores fake timers
+  const hook = createHook({ init: (id, type, trigger, timer) => type === 'Timeout' && delays.push(timer._idleTimeout) }).enable();
+  t.after(() => hook.disable());
   await endless.enqueue(tx, 'k', 'a');
-  await drain(tx, [endless.handle('endless-default', () => {}), endless.handle('endless-off', () => {}, { timeoutSeconds: Infinity })]);
-  assert.deepEqual(longTimers(), [600_000]);
+  await drain(tx, [endless.handle('endless-default', async () => {}), endless.handle('endless-off', async () => {}, { timeoutSeconds: Infinity })]);
+  assert.deepEqual(delays.filter((ms) => ms > 60_000), [600_000]);
 }));
 
 test("follow-up messages are enqueued at the time of drain's clock", () => rolledBack(async (tx) => {
