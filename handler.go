@@ -83,8 +83,7 @@ type HandlerOptions struct {
 	// Start says where a new handler begins: at the "beginning", the default, or "now".
 	Start relay.Start
 	// Continue is the old name of a renamed handler. Set it before the first start under the new name. The
-	// handler waits until no worker runs the old name, and takes over its position and failed messages. While
-	// Continue is set, it also skips the messages that the inbox has under the old name.
+	// two names then share one position and one inbox, so a rolling deploy or a rollback repeats nothing.
 	Continue string
 	// TenantHeader names the header that identifies a message's tenant. Tenants take turns, so that one
 	// tenant's backlog does not delay the others.

@@ -2,12 +2,14 @@ package postrider_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider"
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
@@ -23,20 +25,43 @@ func TestARenamedBatchHandlerSkipsWhatItsOldNameHasHandled(t *testing.T) {
 	f.wantEffects("stats", "2 1+3")
 }
 
-func TestAnOldNameThatIsUsedAgainTakesNoMessagesAway(t *testing.T) {
+// An older relay has moved the route to its new name, and has left the inbox records under the old one.
+func TestAMovedHandlerSkipsWhatEitherNameHasHandled(t *testing.T) {
 	f := newFixture(t)
-	renamed := Orders.Handle("invoices", bill, postrider.HandlerOptions{Continue: "billing"})
+	one, two, three := order("k", "1"), order("k", "2"), order("k", "3")
+	f.enqueue(one)
+	w, stop := f.start(Orders.Handle("invoices", bill))
+	f.awaitOutcomes(w, 1, 0)
+	stop()
+	f.check(f.publish(f.publisherOf(Orders.Handle("billing", bill)), two))
+
+	f.enqueue(two)
+	w, stop = f.start(Orders.Handle("invoices", bill, postrider.HandlerOptions{Continue: "billing"}))
+	f.awaitOutcomes(w, 1, 0)
+	stop()
+	f.enqueue(one, two, three)
+	w, _ = f.start(Orders.Handle("billing", bill))
+	f.awaitOutcomes(w, 3, 0)
+	f.wantEffects("billing", "1 2 3")
+}
+
+func TestAFreedNameSharesNothingWithTheRenamedHandler(t *testing.T) {
+	f := newFixture(t)
 	f.enqueue(order("k", "1"))
-	w, stop := f.start(renamed)
+	w, stop := f.start(Orders.Handle("invoices", bill, postrider.HandlerOptions{Continue: "billing"}))
 	f.awaitOutcomes(w, 1, 0)
 	stop()
 
-	f.enqueue(order("k", "2"))
-	w, _ = f.start(Orders.HandleBatch("billing", countOrders))
-	f.awaitOutcomes(w, 2, 0)
-	w, _ = f.start(renamed)
+	both := []postrider.Handler{Orders.Handle("invoices", bill), Orders.HandleBatch("billing", countOrders)}
+	if err := postrider.Work(t.Context(), f.pool, postrider.Options{}, both...); err == nil || !strings.Contains(err.Error(), "route remove billing") {
+		t.Fatalf("a worker with both names: %v", err)
+	}
+	_, err := admin.New(pgstore.NewAdmin(f.pool, "")).RemoveRoute(t.Context(), "billing", false, "ann", "")
+	f.check(err)
+	w, _ = f.start(both...)
 	f.awaitOutcomes(w, 1, 0)
-	f.wantEffects("billing", "1 2")
+	f.wantEffects("billing", "1")
+	f.wantEffects("stats", "1")
 }
 
 func TestTheCommandForARemovedHandlerNamesTheSchema(t *testing.T) {

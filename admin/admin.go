@@ -20,6 +20,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,6 +29,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
 )
@@ -36,8 +38,8 @@ import (
 type Admin struct{ store Store }
 
 // New returns an Admin for the store. Its methods wrap the store's errors, so errors.Is finds
-// them.
-func New(store Store) *Admin { return &Admin{store} }
+// them. They accept each name of a renamed route, and return the current one.
+func New(store Store) *Admin { return &Admin{WithCurrentNames(store)} }
 
 var (
 	// ErrNoRoute means that the store does not know the route.
@@ -149,6 +151,9 @@ type Router interface {
 	// force, the error is ErrServed while a relay has a lease on the route. It is
 	// ErrNoRoute if the store knows nothing about the route.
 	RemoveRoute(ctx context.Context, route string, force bool, entry *Entry) (Removed, error)
+	// FreeName lets an earlier name of a route no longer lead to it, and records that. freed is
+	// false if the name is not an earlier one.
+	FreeName(ctx context.Context, name string, entry *Entry) (freed bool, err error)
 }
 
 // Auditor reads the audit log.
@@ -182,17 +187,27 @@ func (a *Admin) setPaused(ctx context.Context, route string, paused bool, entry 
 // parked messages. If a relay serves the route again, it starts as a new route. Without force,
 // the error is ErrServed while a relay serves the route. It is ErrNoRoute if the store does not
 // know the route.
+//
+// For an earlier name of a renamed route, it only frees that name, so that a new route can take it.
+// Without force, the error is then ErrServed while a relay uses that name.
 func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, by, note string) (Removed, error) {
-	if err := a.checkRoute(ctx, route); err != nil {
+	layout, err := a.store.Layout(ctx)
+	if err != nil {
 		return Removed{}, err
 	}
-	return a.store.RemoveRoute(ctx, route, force, &Entry{By: by, Action: "remove", Route: route, Note: note})
+	if current := layout.Renamed[route]; current != "" {
+		return a.freeName(ctx, route, current, force, &Entry{By: by, Action: actionFreeName, Route: route, Note: note})
+	}
+	if !slices.Contains(layout.Routes, route) {
+		return Removed{}, noRoute(route, layout.Routes)
+	}
+	return a.store.RemoveRoute(ctx, route, force, &Entry{By: by, Action: actionRemove, Route: route, Note: note})
 }
 
 // checkRoute returns ErrNoRoute for an unknown route. The empty name does not stand for all routes here.
 func (a *Admin) checkRoute(ctx context.Context, route string) error {
 	layout, err := a.store.Layout(ctx)
-	if err == nil && !slices.Contains(layout.Routes, route) {
+	if err == nil && !slices.Contains(layout.Routes, layout.Current(route)) {
 		return noRoute(route, layout.Routes)
 	}
 	return err
@@ -225,7 +240,16 @@ type Layout struct {
 	InboxRetention map[string]time.Duration
 	// Now is the time by the database's clock.
 	Now time.Time
+	// Renamed has the current name for each earlier name of a route.
+	Renamed map[string]string
+	// Inboxes has, by renamed route, the names under which its handler has recorded messages.
+	Inboxes map[string][]string
+	// Names is for package admin, which fills in Renamed and Inboxes from it. Applications do not need it.
+	Names routenames.Names `json:"-"`
 }
+
+// Current returns the current name for any name of a route.
+func (l Layout) Current(route string) string { return cmp.Or(l.Renamed[route], route) }
 
 // Scan asks for messages of one shard of one route, in sequence number order.
 type Scan struct {

@@ -305,7 +305,7 @@ func (a *Admin) routes(ctx context.Context, name string) (Layout, []string, erro
 	if name == "" {
 		return layout, layout.Routes, nil
 	}
-	if !slices.Contains(layout.Routes, name) {
+	if name = layout.Current(name); !slices.Contains(layout.Routes, name) {
 		return Layout{}, nil, noRoute(name, layout.Routes)
 	}
 	return layout, []string{name}, nil

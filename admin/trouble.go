@@ -82,6 +82,7 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		Traffic []struct {
 			Route string `json:"route"`
 			Calls *Calls `json:"calls"`
+			Alias string `json:"alias"`
 			Traffic
 		} `json:"traffic"`
 		Backlogs   []Backlog `json:"backlogs"`
@@ -103,6 +104,9 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		t.Calls.shift(ahead)
 		if route := s.Route(t.Route); route != nil {
 			route.Traffic = append(route.Traffic, t.Traffic)
+			if t.Alias != "" {
+				route.servedAs = append(route.servedAs, servedAs{owner, t.Alias})
+			}
 		}
 	}
 	for _, b := range r.Backlogs {

@@ -2,7 +2,6 @@ package conformance
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -196,7 +195,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 			}
 			r.otherRelaysRead("one", 0)
 		}},
-		{name: "a new route continues from another route's position", run: func(r *storeRig[Tx]) {
+		{name: "it counts what a new route would send again", run: func(r *storeRig[Tx]) {
 			before := func(route string, topics ...string) (n int64) {
 				r.tb.Helper()
 				all, err := r.h.Store.Before(r.ctx, route, topics)
@@ -206,7 +205,6 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 				}
 				return n
 			}
-			proceed := func(route, from string) (bool, error) { return r.h.Store.Continue(r.ctx, route, from) }
 			r.enqueue(message("k", "a"), message("k", "b"), message("k", "c"), message("", "d"), message("", "e"))
 			lease := r.acquire()
 			got := r.take(lease, 4)
@@ -217,41 +215,6 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 			}
 			if n := before("new", "nothing of that"); n != 0 {
 				r.tb.Errorf("of other topics: %d messages", n)
-			}
-			if moved, err := proceed("new", "route"); !errors.Is(err, relay.ErrHeld) || moved {
-				r.tb.Errorf("while a relay has a lease: %v, %v", moved, err)
-			}
-			r.close(lease)
-			r.look(r.h.Store, relay.Member{Owner: "two", Routes: []string{"route"}}, longTTL)
-			if moved, err := proceed("new", "route"); !errors.Is(err, relay.ErrHeld) || moved {
-				r.tb.Errorf("while a relay serves it: %v, %v", moved, err)
-			}
-			r.leave(r.h.Store, "two")
-			r.ok("pause", r.h.SetPaused(r.ctx, "route", true))
-			if moved, err := proceed("new", "route"); !errors.Is(err, relay.ErrHeld) || moved {
-				r.tb.Errorf("while it is paused: %v, %v", moved, err)
-			}
-			r.ok("resume", r.h.SetPaused(r.ctx, "route", false))
-			for _, want := range []bool{true, false} {
-				if moved, err := proceed("new", "route"); err != nil || moved != want {
-					r.tb.Errorf("moved %v, %v, want %v", moved, err, want)
-				}
-			}
-			if moved, err := proceed("newer", "route"); err != nil || moved {
-				r.tb.Errorf("from one that is gone: %v, %v", moved, err)
-			}
-			lease = r.acquire(func(c *relay.Claim) { c.Route = "new" })
-			if lease.ClosedKeys()["k"] == 0 {
-				r.tb.Errorf("the key of a parked message is not closed: %v", lease.ClosedKeys())
-			}
-			seen := map[string]bool{}
-			for len(seen) < 3 {
-				for _, d := range r.take(lease, 1) {
-					seen[strings.TrimPrefix(string(d.Message.Payload), "payload of ")] = true
-				}
-			}
-			if !seen["b"] || !seen["d"] || !seen["e"] {
-				r.tb.Errorf("handed out %v, want b, d and e", seen)
 			}
 		}},
 		{name: "leases do not depend on it", run: func(r *storeRig[Tx]) {

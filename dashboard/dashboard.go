@@ -117,7 +117,7 @@ func New(c Config) (*Dashboard, error) {
 	if c.Explain == nil {
 		c.Explain = error.Error
 	}
-	store := hidingStore{limit(c.Store, cmp.Or(c.Connections, 2)), c.HidePayloads}
+	store := hidingStore{limit(admin.WithCurrentNames(c.Store), cmp.Or(c.Connections, 2)), c.HidePayloads}
 	d := &Dashboard{config: c, store: store, admin: admin.New(store)}
 	d.work.ctx, d.work.cancel = context.WithCancel(context.Background())
 	mux := http.NewServeMux()

@@ -41,9 +41,11 @@ func (s hidingStore) rule(ctx context.Context, readRoutes func() (admin.Status, 
 	}
 	status, err := readRoutes()
 	takes := make([]contract.TopicHistory, len(s.routes))
+	current := make([]string, len(s.routes)) // a hidden route may have been renamed
 	for i, name := range s.routes {
 		route := status.Route(name)
 		if err == nil && route != nil && len(route.Topics) > 0 {
+			current[i] = route.Name
 			takes[i], err = s.topicsOf(ctx, route)
 		}
 		if err != nil || takes[i] == nil {
@@ -52,7 +54,7 @@ func (s hidingStore) rule(ctx context.Context, readRoutes func() (admin.Status, 
 	}
 	return func(at admin.Place, topic string, on ...string) string {
 		for i, name := range s.routes {
-			if takes[i](at.Shard, at.Seq, topic) || slices.Contains(on, name) {
+			if takes[i](at.Shard, at.Seq, topic) || slices.Contains(on, current[i]) {
 				return why(name)
 			}
 		}

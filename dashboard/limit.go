@@ -71,6 +71,10 @@ func (s limitedStore) RemoveRoute(ctx context.Context, route string, force bool,
 	return inTurn(ctx, s, func() (admin.Removed, error) { return s.store.RemoveRoute(ctx, route, force, entry) })
 }
 
+func (s limitedStore) FreeName(ctx context.Context, name string, entry *admin.Entry) (bool, error) {
+	return inTurn(ctx, s, func() (bool, error) { return s.store.FreeName(ctx, name, entry) })
+}
+
 func (s limitedStore) Audit(ctx context.Context, before int64, limit int) ([]admin.Entry, error) {
 	return inTurn(ctx, s, func() ([]admin.Entry, error) { return s.store.Audit(ctx, before, limit) })
 }

@@ -299,6 +299,7 @@ components:
       required: [name, topics, paused, orphaned, shards, backlog, pending, parked]
       properties:
         name: {type: string}
+        earlier_names: {type: array, items: {type: string}, description: "Other names that lead to a renamed route"}
         topics: {type: array, items: {type: string}}
         destinations: {type: array, items: {type: string}, description: "Without secrets. Missing if not known"}
         on_failure: {type: string, description: "release or hold. Missing if not known"}

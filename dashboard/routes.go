@@ -178,7 +178,7 @@ func (s state) oldest(name string) (age time.Duration) {
 func (s state) routes(name string) iter.Seq[*admin.RouteStatus] {
 	return func(yield func(*admin.RouteStatus) bool) {
 		for i := range s.Routes {
-			if r := &s.Routes[i]; (name == "" || name == r.Name) && !yield(r) {
+			if r := &s.Routes[i]; (name == "" || name == r.Name || slices.Contains(r.EarlierNames, name)) && !yield(r) {
 				return
 			}
 		}

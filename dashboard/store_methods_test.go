@@ -18,6 +18,7 @@ var hiddenBy = map[string]string{
 	"Changed":      "only references",
 	"Contents":     "hidingStore.Contents leaves out hidden messages",
 	"Find":         "only references",
+	"FreeName":     "only whether a name was freed",
 	"History":      "readMessage hides the errors of attempts, hidingStore.History those in actions",
 	"Layout":       "only names of routes",
 	"MayAct":       "only a privilege",

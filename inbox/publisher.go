@@ -63,7 +63,7 @@ func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.M
 	p.handle = Recover(Chain(p.withDefaultTimeout(handler.handle), around...))
 	p.inbox.Attach = p.attach
 	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) {
-		return contract.Recorded(ctx, i.store, i.name, id)
+		return contract.Recorded(ctx, i.store, handler.consumer, id)
 	}
 	if reserver, ok := i.store.(Reserver); ok {
 		p.inbox.Reserve = reserver.Reserve
@@ -76,7 +76,14 @@ func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.M
 	}
 	forgetting, err := i.forgetting()
 	if p.inbox.Err = err; forgetting.Keep > 0 {
-		p.inbox.Keep, p.inbox.Forget, p.inbox.ForgetOnce = forgetting.Keep, forgetting.forget, forgetting.forgetOnce
+		p.inbox.Keep = forgetting.Keep
+		p.inbox.Forget = func(ctx context.Context) { forgetting.forget(ctx) }
+		p.inbox.ForgetOnce = func(ctx context.Context) { forgetting.forgetOnce(ctx) }
+	}
+	p.inbox.SetName = func(consumer string) {
+		if consumer != handler.consumer { // an abandoned call of an earlier relay may still read it
+			handler.consumer, forgetting.Name = consumer, consumer
+		}
 	}
 	return p
 }

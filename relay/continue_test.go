@@ -67,3 +67,41 @@ func TestARouteGetsAnotherName(t *testing.T) {
 		t.Errorf("a route that is there itself: %v", err)
 	}
 }
+
+// Relays with the old and the new name divide the shards, and take over from each other.
+func TestBothNamesOfARouteWorkTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, broker := memstore.New(memstore.Options{}), membroker.New()
+		old := relay.Route{Name: "old", Topics: []string{"**"}, Publisher: &membroker.Publisher{Broker: broker}}
+		renamed := old
+		renamed.Name, renamed.Continue = "new", "old"
+		stopLast := func() error { return nil }
+		for i, route := range []relay.Route{old, renamed, old, renamed} {
+			r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+			numbers(t, store, 10, "a", "b", "c")
+			time.Sleep(10 * time.Second)
+			if stats := r.Stats().Routes[0]; stats.ShardsHeld == 0 || stats.Name != route.Name {
+				t.Errorf("relay %d is %s with %d shards", i, stats.Name, stats.ShardsHeld)
+			}
+			if err := stopLast(); err != nil {
+				t.Error(err)
+			}
+			stopLast = stop
+		}
+		if n := len(broker.Messages("orders")); n != 40 {
+			t.Errorf("%d messages arrived, want 40", n)
+		}
+		if err := stopLast(); err != nil {
+			t.Error(err)
+		}
+
+		renamed.Continue = ""
+		both, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{renamed, old}})
+		if err == nil {
+			err = both.Run(t.Context())
+		}
+		if err == nil || !strings.Contains(err.Error(), "postrider route remove old") {
+			t.Errorf("a relay with both names: %v", err)
+		}
+	})
+}

@@ -113,7 +113,7 @@ type Lease interface {
 	// those of its batch. A discard or an erasure keeps the lease, so the key stays closed. Receive returns such an error in
 	// Delivery.Error.
 	//
-	// RenewCalls and EndCalls change only rows that have the marker. They work after Close, and after a rename of the route.
+	// RenewCalls and EndCalls change only rows that have the marker. They work after Close, and after an older relay has moved the route.
 	// All three lock the cursor's row first, but do not need its token. They may be called again after an error.
 
 	// HandBack records the outcomes that handback.Select chooses, in one transaction, and extends the lease. It uses nothing

@@ -41,7 +41,7 @@ func (s *settler) keepReceipts(outcomes []Outcome) {
 	}
 	ctx, cancel := context.WithTimeout(r.relay.recording, r.relay.config.Lease/6)
 	defer cancel()
-	if err := r.relay.config.Store.KeepReceipts(ctx, r.Name, s.w.shard, receipts); err != nil {
+	if err := r.relay.config.Store.KeepReceipts(ctx, r.storedName, s.w.shard, receipts); err != nil {
 		s.receiptsFailed = time.Now()
 		r.log.Warn("cannot store receipts: messages are sent without them for a minute", "shard", s.w.shard, "error", describe(err),
 			"fix", incident.CheckDatabase(r.relay.config.Command))

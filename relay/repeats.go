@@ -3,19 +3,12 @@ package relay
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/google/uuid"
-
-	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/cmdline"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
 
@@ -32,62 +25,11 @@ type Predecessor struct {
 // count.
 const MostBefore = 100_000
 
-const (
-	// continueEvery is the pause between two tries to take over another route.
-	continueEvery = time.Second
-	// continueTimeout is long enough to move a million parked messages.
-	continueTimeout = 10 * time.Minute
-)
-
-// begin takes over another route if the configuration says so. Otherwise it logs a warning
-// if the route will send messages again. It returns when the route may begin, or when ctx
-// ends.
+// begin prepares the route's first call, and logs a warning if it will send messages again.
 func (r *route) begin(ctx context.Context) {
-	switch {
-	case r.Continue != "":
-		r.takeOver(ctx)
-	case r.Start == StartBeginning:
+	r.findOtherInboxes(ctx)
+	if r.Continue == "" && r.Start == StartBeginning {
 		r.warnOfRepeats(ctx)
-	}
-}
-
-// takeOver moves the position and the parked messages of the route named Continue to this route. It retries until the
-// store answers without an error, or ctx ends.
-func (r *route) takeOver(ctx context.Context) {
-	here := incident.Route(r.Name)
-	logged := "" // the last error that was logged
-	defer r.relay.failing.Resumed(here)
-	for ctx.Err() == nil {
-		var moved bool
-		err := r.relay.backoff.Do(ctx, func() (err error) {
-			ctx, cancel := context.WithTimeout(ctx, continueTimeout)
-			defer cancel()
-			moved, err = r.relay.config.Store.Continue(ctx, r.Name, r.Continue)
-			return err
-		})
-		r.awaitsOldName.Store(errors.Is(err, ErrHeld))
-		if err == nil {
-			if moved {
-				r.log.Info(r.noun()+" continues from the old name's position", "continue", r.Continue)
-			}
-			return
-		}
-		if ctx.Err() == nil {
-			r.relay.once.cannotBegin(fmt.Errorf("%s %q cannot continue %q: %w", r.noun(), r.Name, r.Continue, err))
-		}
-		if !errors.Is(err, ErrHeld) {
-			if ctx.Err() == nil {
-				r.relay.failing.Stalled(here, incident.CannotContinue, err)
-			}
-			continue // the backoff makes the next try wait
-		}
-		r.relay.failing.Resumed(here)
-		if text := describe(err); text != logged {
-			logged = text
-			r.log.Warn(r.noun()+" waits to continue from the old name's position, and sends nothing until that name is free", "continue", r.Continue, "error", text,
-				"fix", "stop the processes that use the old name; if it is paused, run "+r.relay.config.Command("resume "+cmdline.Quote(r.Continue)))
-		}
-		backoff.Pause(ctx, continueEvery)
 	}
 }
 
@@ -101,7 +43,7 @@ func (r *route) warnOfRepeats(ctx context.Context) {
 	err := r.relay.backoff.Do(ctx, func() (err error) {
 		ctx, cancel := context.WithTimeout(ctx, acquireTimeout)
 		defer cancel()
-		before, err = r.relay.config.Store.Before(ctx, r.Name, r.Topics)
+		before, err = r.relay.config.Store.Before(ctx, r.storedName, r.Topics)
 		return err
 	})
 	if err != nil {
@@ -120,15 +62,16 @@ func (r *route) warnOfRepeats(ctx context.Context) {
 		if !r.mayBeRenamed(ctx, other.Route) {
 			continue
 		}
+		old := r.relay.currentName(ctx, other.Route)
 		remove := r.relay.config.Command("route remove " + cmdline.Operand(r.Name))
 		text := "new route starts at the oldest message, and sends again what another route has sent"
-		fix := fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route", other.Route, remove)
+		fix := fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route", old, remove)
 		if r.can.handler != nil {
 			text = "new handler starts at the oldest message; if it was only renamed, it repeats the work of its old name"
 			fix = "nothing, if this is an additional handler; otherwise stop its workers, set its option continue to the old name, " +
 				"and before you start them again, run: " + remove
 		}
-		r.log.Warn(text, "other", other.Route, "messages", other.Messages, "fix", fix)
+		r.log.Warn(text, "other", old, "messages", other.Messages, "fix", fix)
 		return
 	}
 	r.log.Info("new "+r.noun()+" starts at the oldest stored message", "messages", before[0].Messages,
@@ -175,9 +118,9 @@ func (r *route) describedCursor(ctx context.Context, name string) (found *covera
 	return found
 }
 
-// has reports whether the relay serves or continues a route with this name.
-func (r *Relay) has(name string) bool {
-	return slices.ContainsFunc(r.config.Routes, func(route Route) bool { return route.Name == name || route.Continue == name })
+// has reports whether the relay serves the route with this stored name.
+func (r *Relay) has(stored string) bool {
+	return slices.ContainsFunc(r.running(), func(route *route) bool { return route.storedName == stored })
 }
 
 // AddTo adds p to the predecessor of the same route in all, or appends it. Stores use it to sum
@@ -190,61 +133,6 @@ func (p Predecessor) AddTo(all []Predecessor) []Predecessor {
 		}
 	}
 	return append(all, p)
-}
-
-// Route.Continue moves a handler's position, but its inbox records keep the old name. Without them, the handler would
-// repeat what had committed just before a crash, what is replayed, and what is enqueued a second time.
-
-// publishUnhandled calls the publisher, without the messages that a handler has handled under its old name.
-func (r *route) publishUnhandled(ctx context.Context, publisher outbox.Publisher, msgs []outbox.Message) []outbox.Result {
-	if r.Continue == "" {
-		return publisher.Publish(ctx, msgs)
-	}
-	inbox, _ := r.can.inbox()
-	if inbox.Handled == nil {
-		return publisher.Publish(ctx, msgs)
-	}
-	handled, err := r.handledUnderOldName(ctx, inbox, msgs)
-	if err != nil {
-		err = fmt.Errorf("check the inbox of the old name %q: %w", r.Continue, err)
-		return slices.Repeat([]outbox.Result{{Err: outbox.Unsent(outbox.Unavailable(err))}}, len(msgs))
-	}
-	var rest []outbox.Message
-	var attempts []contract.Attempt
-	for i, m := range msgs {
-		if _, found := handled[m.ID]; !found {
-			rest = append(rest, m)
-			attempts = append(attempts, contract.AttemptOf(ctx, i))
-		}
-	}
-	var result outbox.Result // all messages of a handler's call have the same result
-	if len(rest) > 0 {
-		result = publisher.Publish(contract.WithAttempts(ctx, attempts), rest)[0]
-	}
-	return slices.Repeat([]outbox.Result{result}, len(msgs))
-}
-
-// handledUnderOldName returns the messages that the inbox has recorded under the name in Route.Continue. It returns
-// none while a route with that name exists, because that route may be another handler.
-func (r *route) handledUnderOldName(ctx context.Context, inbox contract.Inbox, msgs []outbox.Message) (map[uuid.UUID]time.Time, error) {
-	progress := contract.ProgressOf(ctx)
-	progress.SetWaiting(true)
-	defer progress.SetWaiting(false)
-	ctx, cancel := context.WithTimeout(ctx, r.relay.config.Lease)
-	defer cancel()
-	ids := make([]uuid.UUID, len(msgs))
-	for i := range msgs {
-		ids[i] = msgs[i].ID
-	}
-	handled, err := inbox.Handled(ctx, r.Continue, ids)
-	if err != nil || len(handled) == 0 {
-		return handled, err
-	}
-	namesakes, err := r.relay.tables.Cursors(ctx, coverage.AllShards, []string{r.Continue})
-	if err != nil || len(namesakes) > 0 {
-		return nil, err
-	}
-	return handled, nil
 }
 
 // belongsToAnotherApplication reports whether the workers that run a handler have nothing in common with this

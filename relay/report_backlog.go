@@ -57,7 +57,7 @@ func (r *route) backlog() Backlog {
 			w.countTenants(tenants)
 		}
 	}
-	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.spill.StoppedAt().IsZero() && len(r.workers) > 0}
+	return Backlog{Route: r.storedName, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.spill.StoppedAt().IsZero() && len(r.workers) > 0}
 }
 
 // backlogOf counts the messages of a key, except those that are deferred with their flow. Requires route.mu.

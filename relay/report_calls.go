@@ -51,6 +51,9 @@ func (r *route) reviewCalls(now time.Time) *Calls {
 		history.queuedSince = now
 	}
 	report := &Calls{Inbox: inbox.Name, DelayedSince: history.queuedSince}
+	if inbox.Renamable != nil {
+		report.Inbox = r.storedName
+	}
 	for _, w := range r.workers {
 		report.Shards = append(report.Shards, w.shard)
 	}

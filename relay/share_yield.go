@@ -88,25 +88,22 @@ func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 	l.self.Routes = []string{}
 	l.sending = map[string]string{}
 	for _, r := range l.relay.running() {
-		if r.awaitsOldName.Load() {
-			l.sending[continuesKey(r.Continue)] = "waiting"
-		}
-		if isPaused[r.Name] {
-			if !r.choice.Status().Yielded || len(peers[r.Name]) == 0 {
-				l.self.Routes = append(l.self.Routes, r.Name)
+		if isPaused[r.storedName] {
+			if !r.choice.Status().Yielded || len(peers[r.storedName]) == 0 {
+				l.self.Routes = append(l.self.Routes, r.storedName)
 			}
 			continue
 		}
-		own := r.health.Observe(r.facts(), peers[r.Name])
-		yielded, recovered := r.choice.Step(own, peers[r.Name], r.log)
+		own := r.health.Observe(r.facts(), peers[r.storedName])
+		yielded, recovered := r.choice.Step(own, peers[r.storedName], r.log)
 		if recovered {
 			r.checkPassed()
 		}
 		if !yielded {
-			l.self.Routes = append(l.self.Routes, r.Name)
+			l.self.Routes = append(l.self.Routes, r.storedName)
 		}
 		if own.State != yield.Unknown {
-			l.sending[r.Name] = string(own.State)
+			l.sending[r.storedName] = string(own.State)
 		}
 	}
 }

@@ -40,21 +40,12 @@ type Store interface {
 	// Reports returns the last Report of each relay on the roster, as JSON, by owner.
 	Reports(ctx context.Context) (map[string][]byte, error)
 
-	// A new route can continue at the position of an old route whose name is no longer used.
-
 	// Before returns the other routes that have already read messages of these topics, which the
 	// new route would read again from the beginning. It returns nothing if the route already has a
 	// position.
 	Before(ctx context.Context, route string, topics []string) ([]Predecessor, error)
-	// Continue moves the position on each shard and the parked messages from the route
-	// named from to the given route. The old route no longer exists afterwards. moved is
-	// false if the new route has already begun, or if the old one does not exist.
-	//
-	// An error that wraps ErrHeld says why the old route cannot be taken over yet: a relay serves
-	// it, or it is paused.
-	Continue(ctx context.Context, route, from string) (moved bool, err error)
 
-	// Coverage returns the record of which topics each route has read. It does no I/O.
+	// Coverage returns the record of which topics each route has read, and of the routes' names. It does no I/O.
 	Coverage() coverage.Tables
 	// Timers returns what fires the due timers. It does no I/O.
 	Timers() timers.Firer

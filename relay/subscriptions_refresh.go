@@ -24,9 +24,9 @@ func (s *subscriptionWatch) refresh(ctx context.Context) (calm bool, err error) 
 		return false, err
 	}
 	s.retention.Store(int64(s.relay.retentionWith(cursors)))
-	routes := s.routesOf(cursors)
+	routes := s.ownRoutes()
 	s.noteKept(cursors, routes)
-	s.warnOfRemoved(cursors, routes)
+	s.warnOfRemoved(ctx, cursors, routes)
 
 	pass := refreshPass{rules: s.renewalRules(), routes: routes, renewed: map[routeShard]*coverage.Cursor{}}
 	for shard, names := range pass.preview(cursors) {
@@ -80,18 +80,12 @@ type renewalRules struct {
 	isConfigured bool // a steady refresh has stored this relay's settings
 }
 
-// renewer is a route that renews its subscription on a cursor.
-type renewer struct {
-	coverage.Subscriber
-	hasOwnName bool // false: the cursor has the name of the route that it waits to continue
-}
-
 // apply changes a cursor in memory. tail is the highest number of its shard.
-func (rules renewalRules) apply(c *coverage.Cursor, by renewer, tail int64) {
-	c.Subscribe(by.Subscriber, tail)
+func (rules renewalRules) apply(c *coverage.Cursor, by coverage.Subscriber, tail int64) {
+	c.Subscribe(by, tail)
 	if rules.isFirst {
 		// The relay that has started last has the latest topics, even if a rollback has brought them back.
-		c.Announce(by.Subscriber)
+		c.Announce(by)
 	}
 	if rules.isSteady || rules.isSingleRun {
 		// After an outage of the store, the other relays get a lease's time to renew their subscriptions before they
@@ -104,13 +98,13 @@ func (rules renewalRules) apply(c *coverage.Cursor, by renewer, tail int64) {
 		c.Held = true
 		return
 	}
-	if !rules.isConfigured && by.hasOwnName {
-		c.Configure(by.Subscriber)
+	if !rules.isConfigured {
+		c.Configure(by)
 	}
 }
 
 // preview applies the rules to a cursor that was read without a lock, and reports whether the stored one needs a write.
-func (rules renewalRules) preview(c *coverage.Cursor, by renewer) (needsWrite bool) {
+func (rules renewalRules) preview(c *coverage.Cursor, by coverage.Subscriber) (needsWrite bool) {
 	wasInRollout := isInRollout(c)
 	rules.apply(c, by, c.Pos)
 	hasChanged := c.Encode()
@@ -135,11 +129,6 @@ type refreshPass struct {
 	renewed map[routeShard]*coverage.Cursor // their cursors: as written, or else as previewed
 }
 
-func (p *refreshPass) renewerOf(c *coverage.Cursor) renewer {
-	r := p.routes[c.Route]
-	return renewer{Subscriber: r.subscriber(), hasOwnName: c.Route == r.Name}
-}
-
 // preview returns, by shard, the routes of this relay whose cursors need a write. Usually there are none, so a refresh
 // locks no row.
 func (p *refreshPass) preview(cursors []*coverage.Cursor) (stale map[int][]string) {
@@ -148,7 +137,7 @@ func (p *refreshPass) preview(cursors []*coverage.Cursor) (stale map[int][]strin
 		if p.routes[c.Route] == nil || c.Unserved {
 			continue
 		}
-		needsWrite := p.rules.preview(c, p.renewerOf(c))
+		needsWrite := p.rules.preview(c, p.routes[c.Route].subscriber())
 		p.renewed[routeShard{c.Route, c.Shard}] = c
 		if needsWrite {
 			stale[c.Shard] = append(stale[c.Shard], c.Route)
@@ -159,16 +148,14 @@ func (p *refreshPass) preview(cursors []*coverage.Cursor) (stale map[int][]strin
 
 // renew applies the rules to a cursor that is locked for a write.
 func (p *refreshPass) renew(c *coverage.Cursor, tail int64) {
-	p.rules.apply(c, p.renewerOf(c), tail)
+	p.rules.apply(c, p.routes[c.Route].subscriber(), tail)
 	p.renewed[routeShard{c.Route, c.Shard}] = c
 }
 
 // endOutdatedLeases has those leases taken again whose topics have changed. The cursors were read after the given time.
 func (p *refreshPass) endOutdatedLeases(readAfter time.Time) {
 	for at, c := range p.renewed {
-		if r := p.routes[at.route]; r.Name == at.route {
-			r.follow(c, readAfter)
-		}
+		p.routes[at.route].follow(c, readAfter)
 	}
 }
 
@@ -214,19 +201,11 @@ func (s *subscriptionWatch) update(ctx context.Context, shard int, routes []stri
 	return err
 }
 
-// routesOf returns the relay's routes by the name that they have in the store. One that waits to continue
-// another route has that route's name.
-func (s *subscriptionWatch) routesOf(cursors []*coverage.Cursor) map[string]*route {
-	begun := map[string]bool{}
-	for _, c := range cursors {
-		begun[c.Route] = true
-	}
+// ownRoutes returns the relay's routes by their stored names.
+func (s *subscriptionWatch) ownRoutes() map[string]*route {
 	routes := map[string]*route{}
 	for _, r := range s.relay.running() {
-		routes[r.Name] = r
-		if r.Continue != "" && !begun[r.Name] {
-			routes[r.Continue] = r
-		}
+		routes[r.storedName] = r
 	}
 	return routes
 }

@@ -11,22 +11,20 @@ import (
 // Each case is one rule of renewalRules, for one cursor.
 func TestRulesOfARenewal(t *testing.T) {
 	const lease = time.Second
-	relayWith := func(topic string) renewer {
-		return renewer{Subscriber: coverage.Subscriber{Owner: topic, Topics: []string{topic}, Lease: lease}, hasOwnName: true}
+	relayWith := func(topic string) coverage.Subscriber {
+		return coverage.Subscriber{Owner: topic, Topics: []string{topic}, Lease: lease}
 	}
 	older, newer := relayWith("old"), relayWith("new")
 	withRetention := older
 	withRetention.Retention = time.Hour
-	underOldName := withRetention
-	underOldName.hasOwnName = false
 
 	// The cursor's last lease was taken by the older relay. Then these have happened.
 	nothing := func(*coverage.Cursor) {}
 	held := func(c *coverage.Cursor) { c.Held = true }
 	rollout := func(c *coverage.Cursor) {
 		c.Held = true
-		c.Subscribe(newer.Subscriber, 0)
-		c.Subscribe(older.Subscriber, 0)
+		c.Subscribe(newer, 0)
+		c.Subscribe(older, 0)
 	}
 	rolloutWithoutLease := func(c *coverage.Cursor) {
 		rollout(c)
@@ -51,7 +49,7 @@ func TestRulesOfARenewal(t *testing.T) {
 		rule   string
 		before func(*coverage.Cursor)
 		rules  renewalRules
-		by     renewer
+		by     coverage.Subscriber
 		want   result
 	}{
 		{"an unchanged route causes no write", held, steady, older, result{false, "old", 0}},
@@ -69,10 +67,9 @@ func TestRulesOfARenewal(t *testing.T) {
 		{"a starting relay leaves its settings to its leases", nothing, starting, withRetention, result{false, "old", 0}},
 		{"it stores them when it is steady", held, firstSteady, withRetention, result{true, "old", time.Hour}},
 		{"only once", held, steady, withRetention, result{false, "old", 0}},
-		{"and not under the name that it waits to continue", held, firstSteady, underOldName, result{false, "old", 0}},
 	} {
 		cursor := &coverage.Cursor{Route: "orders", Topics: older.Topics, Now: time.Hour.Microseconds()}
-		if _, err := cursor.Acquire(&coverage.Request{Subscriber: older.Subscriber}, older.Topics); err != nil {
+		if _, err := cursor.Acquire(&coverage.Request{Subscriber: older}, older.Topics); err != nil {
 			t.Fatal(err)
 		}
 		c.before(cursor)

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -17,7 +18,7 @@ type removedLog struct {
 
 // warnOfRemoved notes which routes are unserved, and warns of those that have been for the grace period. own
 // has this relay's routes. Only a relay with handlers warns: its author may not know that they have routes.
-func (s *subscriptionWatch) warnOfRemoved(cursors []*coverage.Cursor, own map[string]*route) {
+func (s *subscriptionWatch) warnOfRemoved(ctx context.Context, cursors []*coverage.Cursor, own map[string]*route) {
 	config := &s.relay.config
 	log := &s.removed
 	members := s.members.Load()
@@ -52,8 +53,9 @@ func (s *subscriptionWatch) warnOfRemoved(cursors []*coverage.Cursor, own map[st
 			continue
 		}
 		log.warned[c.Route] = true
-		config.Logger.Warn("no process runs a handler or route, so its messages wait, and retention cannot delete them", "other", c.Route,
+		name := s.relay.currentName(ctx, c.Route)
+		config.Logger.Warn("no process runs a handler or route, so its messages wait, and retention cannot delete them", "other", name,
 			"fix", "start it; or, if it was removed for good and its waiting messages are not needed, run: "+
-				config.Command("route remove "+cmdline.Operand(c.Route)))
+				config.Command("route remove "+cmdline.Operand(name)))
 	}
 }

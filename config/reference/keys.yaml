@@ -78,8 +78,8 @@ routes:
     default: '`beginning`'
     description: Whether a new route sends all stored messages or only new ones.
   - key: continue
-    values: the name of another route
-    description: A new route takes over that route's position and its pending and failed messages, once no relay serves it.
+    values: the route's previous name
+    description: Renames a route. Both names then lead to the same position, and the same pending and failed messages.
   - key: order
     default: '`key`'
     description: '`key` preserves the order within each key.'

@@ -45,13 +45,24 @@ type Inbox struct {
 	// Recorded reports whether a handler has committed the message. The error wraps ErrRecordHeld
 	// while one may still do so. It changes nothing, and may be nil.
 	Recorded func(ctx context.Context, id uuid.UUID) (bool, error)
-	// Handled returns those of the messages that the store has for a consumer. It is nil unless Name is always
-	// the route's name, so that Route.Continue is also the inbox's old name.
-	Handled func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
+	// Renamable is nil unless Name is always the route's name, so that a rename of the route also renames the inbox.
+	Renamable *Renamable
+	// SetName makes the publisher record messages under another name. Only package inbox sets it, for Renamable.Use.
+	SetName func(consumer string)
 	// Attach tells the publisher which route it serves, before the first call. It may be nil.
 	Attach func(HandlerRoute)
 	// Err says why the inbox cannot work.
 	Err error
+}
+
+// Renamable is what the relay needs to give a renamed handler the inbox records of all its names.
+type Renamable struct {
+	// Use tells the publisher under which name it records messages. The relay calls it before any other function.
+	Use func(consumer string)
+	// HasRecords reports whether the store has any message for a consumer.
+	HasRecords func(ctx context.Context, consumer string) (bool, error)
+	// Handled returns those of the messages that the store has for a consumer.
+	Handled func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
 }
 
 const (

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -154,8 +155,15 @@ var _ contract.HandlerPublisher = (*described)(nil)
 func (h handler) describe(p outbox.Publisher) *described {
 	d := &described{p, p.(contract.HandlerPublisher).Inbox()}
 	d.inbox.Store = h.store
-	d.inbox.Handled = func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
-		return pginbox.Handled(ctx, h.store.DB, h.store.Schema.Table("inbox"), consumer, ids)
+	table := h.store.Schema.Table("inbox")
+	d.inbox.Renamable = &contract.Renamable{
+		Use: d.inbox.SetName,
+		HasRecords: func(ctx context.Context, consumer string) (bool, error) {
+			return pginbox.HasRecords(ctx, h.store.DB, table, consumer)
+		},
+		Handled: func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
+			return pginbox.Handled(ctx, h.store.DB, table, consumer, ids)
+		},
 	}
 	return d
 }
@@ -219,16 +227,28 @@ func (h handler) callInbox() *inbox.Inbox[struct{}] {
 }
 
 func (h handler) callPublisher() outbox.Publisher {
-	p := h.describe(h.callInbox().Publisher(h.call, h.middleware(h.waiveDefault)...))
-	p.inbox.Recorded = sideeffect.InboxOf(h.store, h.name).Known
+	var consumer atomic.Pointer[string] // the abandoned calls of an earlier run may still read it
+	consumer.Store(&h.name)
+	records := func() sideeffect.Inbox { return sideeffect.InboxOf(h.store, *consumer.Load()) }
+	call := func(ctx context.Context, _ struct{}, m outbox.Message) error { return h.callOnce(ctx, records(), m) }
+	p := h.describe(h.callInbox().Publisher(call, h.middleware(h.waiveDefault)...))
+	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) { return records().Known(ctx, id) }
+	p.inbox.Renamable.Use = func(name string) {
+		p.inbox.SetName(name)
+		consumer.Store(&name)
+	}
 	return p
 }
 
-// call runs the function between the check of the inbox and the record. Only the function has the option Timeout.
 func (h handler) call(ctx context.Context, _ struct{}, m outbox.Message) error {
+	return h.callOnce(ctx, sideeffect.InboxOf(h.store, h.name), m)
+}
+
+// callOnce runs the function between the check of the inbox and the record. Only the function has the option Timeout.
+func (h handler) callOnce(ctx context.Context, records sideeffect.Inbox, m outbox.Message) error {
 	function := h.timeout(func(ctx context.Context, m outbox.Message) error { return h.handleOne(ctx, nil, m) })
 	log := h.settings.Logger.With("consumer", h.name)
-	return sideeffect.Run(ctx, sideeffect.InboxOf(h.store, h.name), m.ID, log, func() error {
+	return sideeffect.Run(ctx, records, m.ID, log, func() error {
 		if h.options.Timeout > 0 {
 			contract.ProgressOf(ctx).SetDeadline(time.Now().Add(h.options.Timeout))
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -24,7 +25,7 @@ func NewAdmin(s *Store) *Admin { return &Admin{s} }
 
 // Layout returns the number of shards, the names of the routes, their consumers' inbox retention,
 // and the time. It implements admin.Reader.
-func (a *Admin) Layout(context.Context) (admin.Layout, error) {
+func (a *Admin) Layout(ctx context.Context) (_ admin.Layout, err error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
 	now := time.Now()
@@ -34,7 +35,8 @@ func (a *Admin) Layout(context.Context) (admin.Layout, error) {
 			layout.InboxRetention[at.route] = c.inboxRetention
 		}
 	}
-	return layout, nil
+	layout.Names, err = routenames.Read(ctx, a.store.coverage())
+	return layout, err
 }
 
 // routes returns the names of all known routes, sorted. The caller holds mu.
@@ -158,6 +160,16 @@ func (a *Admin) SetPaused(_ context.Context, route string, paused bool, entry *a
 	}
 	a.store.recordEntry(entry, 0)
 	return true, nil
+}
+
+// FreeName frees an earlier name of a route. It implements admin.Router.
+func (a *Admin) FreeName(ctx context.Context, name string, entry *admin.Entry) (freed bool, err error) {
+	a.store.mu.Lock()
+	defer a.store.mu.Unlock()
+	if freed, err = routenames.Free(ctx, a.store.coverage(), name); freed {
+		a.store.recordEntry(entry, 0)
+	}
+	return freed, err
 }
 
 // RemoveRoute deletes all stored state of a route. The error wraps admin.ErrServed if a relay

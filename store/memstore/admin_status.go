@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/internal/statecount"
 	"github.com/postrider/postrider/store/internal/timerstatus"
@@ -31,6 +32,11 @@ func (a *Admin) status(ctx context.Context, o admin.StatusOptions) (admin.Status
 	defer s.mu.Unlock()
 	now := time.Now()
 	status := admin.Status{At: now, Shards: len(s.shards), Routes: []admin.RouteStatus{}, Relays: []admin.RelayStatus{}, Unrouted: []admin.Unrouted{}}
+	names, err := routenames.Read(ctx, s.coverage())
+	if err != nil {
+		return admin.Status{}, err
+	}
+	status.Names = names
 	for _, log := range s.shards {
 		if len(log) > 0 && (status.Stored.Oldest.IsZero() || log[0].message.CreatedAt.Before(status.Stored.Oldest)) {
 			status.Stored.Oldest = log[0].message.CreatedAt
@@ -47,7 +53,7 @@ func (a *Admin) status(ctx context.Context, o admin.StatusOptions) (admin.Status
 			}
 		}
 	}
-	err := unrouted.AddStatus(ctx, s.coverage(), o, &status)
+	err = unrouted.AddStatus(ctx, s.coverage(), o, &status)
 	return status, err
 }
 

@@ -3,7 +3,6 @@ package memstore
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/postrider/postrider/relay"
 )
@@ -41,29 +40,4 @@ func (s *Store) Before(_ context.Context, route string, topics []string) (all []
 		all = p.AddTo(all)
 	}
 	return all, nil
-}
-
-// Continue moves all stored state of the old route, from, to the new one, route. moved is false if
-// the new route has already started reading, or if the old one does not exist. The error wraps
-// relay.ErrHeld while the old route is paused or a relay serves it. It implements relay.Store.
-func (s *Store) Continue(_ context.Context, route, from string) (moved bool, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.begun(route) || !s.begun(from) {
-		return false, nil
-	}
-	if owner := s.servedBy(from, time.Now()); owner != "" {
-		return false, fmt.Errorf("memstore: relay %s still serves route %s: %w", owner, from, relay.ErrHeld)
-	}
-	if _, paused := s.paused[from]; paused {
-		return false, fmt.Errorf("memstore: route %s is paused: %w", from, relay.ErrHeld)
-	}
-	for shard := range s.shards {
-		if c := s.cursors[cursorKey{from, shard}]; c != nil {
-			c.token++
-			s.cursors[cursorKey{route, shard}] = c
-			delete(s.cursors, cursorKey{from, shard})
-		}
-	}
-	return true, nil
 }

@@ -149,6 +149,17 @@ func (t coverageTables) Failed(_ context.Context, shard int, route string, limit
 	return nil
 }
 
+func (t coverageTables) Names(context.Context) (string, error) {
+	defer t.lock()()
+	return t.store.names, nil
+}
+
+func (t coverageTables) SaveNames(_ context.Context, names string) error {
+	t.store.names = names
+	return nil
+}
+
+func (coverageTables) LockNames(context.Context) error                  { return nil }
 func (coverageTables) LockCursors(context.Context, int, []string) error { return nil }
 func (coverageTables) LockShard(context.Context, int) error             { return nil }
 

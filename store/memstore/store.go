@@ -54,6 +54,7 @@ type Store struct {
 	mu            sync.Mutex
 	shards        [][]row // a row's number is its index plus one
 	cursors       map[cursorKey]*cursor
+	names         string           // see package routenames
 	shardCoverage []string         // see coverage.ShardRow
 	inbox         map[inboxKey]*Tx // which transaction recorded a message
 	locks         map[string]*Tx   // by key, the transaction that has the lock

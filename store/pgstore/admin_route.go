@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/routenames"
 )
 
 const (
@@ -70,6 +71,20 @@ func (a *Admin) SetPaused(ctx context.Context, route string, paused bool, entry 
 		return false, fmt.Errorf("%s route %s: %w", entry.Action, route, err)
 	}
 	return changed, nil
+}
+
+// FreeName frees an earlier name of a route. It implements admin.Router.
+func (a *Admin) FreeName(ctx context.Context, name string, entry *admin.Entry) (freed bool, err error) {
+	err = a.audited(ctx, entry, func(tx pgx.Tx, written *admin.Entry) (err error) {
+		if freed, err = routenames.Free(ctx, a.schema.coverage(tx), name); err != nil || !freed {
+			return err
+		}
+		return a.recordEntry(ctx, tx, written, 0)
+	})
+	if err != nil {
+		return false, fmt.Errorf("free the name %s: %w", name, err)
+	}
+	return freed, nil
 }
 
 // RemoveRoute deletes all stored state of a route. It implements admin.Router. The cursors are

@@ -52,6 +52,11 @@ const (
 
 	lockShardSQL = `INSERT INTO {s}.retention AS r (shard, low, done) VALUES ($1, 0, 0) ON CONFLICT (shard) DO UPDATE SET coverage = r.coverage`
 	saveShardSQL = `UPDATE {s}.retention SET coverage = $2::text::jsonb WHERE shard = $1`
+
+	// namesRow is the row of retention that has the routes' names. It belongs to no shard. Relays and operators may
+	// write it with the grants of every script for the roles, which would not be true of a new table.
+	namesRow = -1
+	namesSQL = `SELECT coalesce((SELECT coverage::text FROM {s}.retention WHERE shard = $1), '')`
 )
 
 // Coverage gives the relay access to the record of which topics each route has read. The result has
@@ -161,6 +166,11 @@ func (r coverageReader) eachParked(ctx context.Context, statement string, each f
 	return err
 }
 
+func (r coverageReader) Names(ctx context.Context) (names string, err error) {
+	err = r.db.QueryRow(ctx, r.schema.sql(namesSQL), namesRow).Scan(&names)
+	return names, err
+}
+
 // coverageWriter implements coverage.Writer.
 type coverageWriter struct {
 	coverageReader
@@ -208,6 +218,17 @@ func (w coverageWriter) LockShard(ctx context.Context, shard int) error {
 
 func (w coverageWriter) SaveShard(ctx context.Context, shard int, stored string) error {
 	return w.exec(ctx, saveShardSQL, shard, stored)
+}
+
+func (w coverageWriter) LockNames(ctx context.Context) error {
+	if _, err := w.tx.Exec(ctx, durableSQL); err != nil {
+		return err
+	}
+	return w.LockShard(ctx, namesRow)
+}
+
+func (w coverageWriter) SaveNames(ctx context.Context, names string) error {
+	return w.SaveShard(ctx, namesRow, names)
 }
 
 // TopicHistory lets package dashboard hide the payloads of a route's former topics.

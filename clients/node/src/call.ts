@@ -25,6 +25,8 @@ export class Call {
   cancelled?: Error;
   /** The connection of its transaction, if the driver shows it. */
   checkout?: Checkout;
+  /** The name of its inbox records, as the relay tells it. After a rename, it is not the handler's name. */
+  inbox?: string;
   /** Set if the relay has sent the call ahead of its turn. See "Prefetch" in clients/PROTOCOL.md. */
   prefetched?: Prefetched;
   /** From this time of `Date.now`, the handler needs the relay's consent. See "Late starts" in clients/PROTOCOL.md. */

@@ -33,6 +33,8 @@ type Reader interface {
 	Parked(ctx context.Context, shard int, route string, in Range, each func(Parked)) error
 	// Failed calls each for the first limit failed messages of a route, in any order.
 	Failed(ctx context.Context, shard int, route string, limit int, each func(Parked)) error
+	// Names returns the record of package routenames, or "".
+	Names(ctx context.Context) (string, error)
 }
 
 // Writer is a transaction.
@@ -51,6 +53,10 @@ type Writer interface {
 	LockShard(ctx context.Context, shard int) error
 	// SaveShard stores ShardRow.Stored.
 	SaveShard(ctx context.Context, shard int, stored string) error
+	// LockNames comes before the call of Names whose result is changed.
+	LockNames(ctx context.Context) error
+	// SaveNames stores the result of Names.
+	SaveNames(ctx context.Context, names string) error
 }
 
 // Tables is a store. It is safe for concurrent use.

@@ -32,3 +32,12 @@ func Handled(ctx context.Context, db Querier, table, consumer string, ids []uuid
 	_, err = pgx.ForEachRow(rows, []any{&id, &at}, func() error { handled[id] = at; return nil })
 	return handled, err
 }
+
+// HasRecords reports whether the inbox has any message of a consumer.
+func HasRecords(ctx context.Context, db Querier, table, consumer string) (bool, error) {
+	rows, err := db.Query(ctx, `SELECT count(*) > 0 FROM (SELECT FROM `+table+` WHERE consumer = $1 ORDER BY id LIMIT 1) AS i`, consumer)
+	if err != nil {
+		return false, err
+	}
+	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
+}

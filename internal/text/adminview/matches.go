@@ -75,7 +75,11 @@ func (m Match) Allows(action admin.Action) bool {
 func OtherMatches(ctx context.Context, a *admin.Admin, f admin.Filter) ([]Match, error) {
 	all, err := matchesInAnyState(ctx, a, f)
 	if route := f.Route; route != "" && err == nil {
-		f.Route = ""
+		var layout admin.Layout
+		if layout, err = a.Layout(ctx); err != nil {
+			return nil, err
+		}
+		route, f.Route = layout.Current(route), ""
 		var anywhere []Match
 		anywhere, err = matchesInAnyState(ctx, a, f)
 		for _, m := range anywhere {

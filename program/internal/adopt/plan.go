@@ -9,8 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/internal/text/syntax"
 	"github.com/postrider/postrider/internal/transport/debezium"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Options say how to adopt a table. The zero value finds everything by the columns.
@@ -73,6 +75,13 @@ func (a *Adopter) newPlan(ctx context.Context, t *Table, o Options, old *previou
 	}
 	if !syntax.IsRouteName(record.Route) {
 		return nil, refuse(syntax.RouteNameAdvice, "--route: %.100q is not a valid route name", record.Route)
+	}
+	names, err := routenames.Read(ctx, pgstore.Coverage(a.DB, a.Schema))
+	if err != nil {
+		return nil, err
+	}
+	if t.Adopted == nil && old == nil && names.Stored(record.Route) != record.Route { // the script stores the route under its name
+		return nil, refuse("choose another name with --route", "a renamed route has or had the name %s", record.Route)
 	}
 	err = a.inTx(ctx, func(tx pgx.Tx) error {
 		p = &Plan{Table: record, table: t, previous: old, connector: o.Connector, deletes: o.DeleteSent}

@@ -42,7 +42,7 @@ func FindAudience(stored []admin.RouteStatus, configured []config.Route, live, t
 			continue
 		}
 		var settings *config.Route
-		if i := slices.IndexFunc(configured, func(c config.Route) bool { return c.Name == r.Name }); i >= 0 {
+		if i := slices.IndexFunc(configured, func(c config.Route) bool { return c.Name == r.Name || slices.Contains(r.EarlierNames, c.Name) }); i >= 0 {
 			settings = &configured[i]
 		}
 		a.add(r, settings, topic != live)

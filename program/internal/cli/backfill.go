@@ -72,7 +72,7 @@ func (c *backfillCommand) run(ctx context.Context, o *office) error {
 	if !ok {
 		return advice.Usage(errors.New("capture and backfill work only on PostgreSQL"), "enqueue the rows from your application, or with: "+o.config.Command("send"))
 	}
-	status, err := o.store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	status, err := o.Status(ctx, admin.StatusOptions{RoutesOnly: true})
 	if err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	}
 	onlyTimers := f.Only(admin.Timer)
 	erasesTimers := len(f.States) == 0 || onlyTimers
-	result.timers, err = erasure.FindTimers(ctx, o.store, layout, f)
+	result.timers, err = erasure.FindTimers(ctx, admin.WithCurrentNames(o.store), layout, f)
 	if errors.Is(err, timers.ErrDenied) && !erasesTimers {
 		result.timers, err = &erasure.Timers{}, nil
 	}
@@ -141,7 +141,7 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	if err != nil {
 		return nil, err
 	}
-	if result.Counts, err = plan.Narrow(ctx, o.store, &layout, &f); err != nil {
+	if result.Counts, err = plan.Narrow(ctx, admin.WithCurrentNames(o.store), &layout, &f); err != nil {
 		return nil, err
 	}
 	if erasesTimers {

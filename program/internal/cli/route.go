@@ -91,10 +91,18 @@ func (c *routeList) Run(p *process, ctx context.Context) error {
 		t.row("ROUTE", "TOPICS", "PENDING", "PARKED", "SERVED BY", "ON FAILURE", "TO")
 		for i := range s.Routes {
 			r := &s.Routes[i]
-			t.row(display.Safe(r.Name), display.Safe(strings.Join(r.Topics, ",")), pending(r), parked(r), display.Safe(served(&s, r)), display.Safe(cmp.Or(r.OnFailure, "?")), destinations(r))
+			t.row(namesOf(r), display.Safe(strings.Join(r.Topics, ",")), pending(r), parked(r), display.Safe(served(&s, r)), display.Safe(cmp.Or(r.OnFailure, "?")), destinations(r))
 		}
 		return t.flush()
 	})
+}
+
+// namesOf returns a route's name, with its earlier ones.
+func namesOf(r *admin.RouteStatus) string {
+	if len(r.EarlierNames) == 0 {
+		return display.Safe(r.Name)
+	}
+	return display.Safe(r.Name + " (was " + strings.Join(r.EarlierNames, ", ") + ")")
 }
 
 // destinations returns where a route sends, as far as the database knows.
@@ -128,6 +136,8 @@ func (*routeRemove) Help() string {
 
 If a relay serves a route with this name again, the route starts at the oldest stored message.
 
+For an earlier name of a renamed route, it only frees that name. The route does not change.
+
 Example:
 
   postrider route remove old-search --note 'replaced by search-v2'`
@@ -146,6 +156,12 @@ func (c *routeRemove) Run(p *process, ctx context.Context) error {
 				}
 			}
 		}
+		if r := s.Route(c.Route); r != nil && r.Name != c.Route && !c.Yes {
+			consequence := "Route " + display.Safe(r.Name) + " does not change. A relay that uses the freed name starts a new route at the oldest stored message."
+			if err := p.confirm("free the earlier name "+display.Safe(c.Route), "use --yes to do it", consequence); err != nil {
+				return err
+			}
+		}
 		removed, err := o.RemoveRoute(ctx, c.Route, c.Force, c.who(), c.Note)
 		if err != nil {
 			return err
@@ -155,6 +171,9 @@ func (c *routeRemove) Run(p *process, ctx context.Context) error {
 				Route string `json:"route"`
 				admin.Removed
 			}{c.Route, removed})
+		}
+		if removed.FreedFrom != "" {
+			return printLines(p.Stdout, fmt.Sprintf("the name %s is free. Route %s is unchanged.", display.Safe(c.Route), display.Safe(removed.FreedFrom)))
 		}
 		return printLines(p.Stdout, fmt.Sprintf("route %s removed. It had about %s and %s, which it will not send.",
 			display.Safe(c.Route), phrase.Count(int(removed.Pending), "pending message"), phrase.Count(int(removed.Parked), "parked message")))

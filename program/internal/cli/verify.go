@@ -152,13 +152,13 @@ func (v *verifyCommand) complete(ctx context.Context, o *office, c *verify.Check
 	default:
 		c.Route = layout.Routes[0]
 	}
-	c.Store = o.store
+	c.Store = admin.WithCurrentNames(o.store)
 	return v.checkTopics(ctx, o, c.Route, selected)
 }
 
 // checkTopics refuses a topic that the route does not send. A check of it would never find anything.
 func (v *verifyCommand) checkTopics(ctx context.Context, o *office, route string, selected []string) error {
-	status, err := o.store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	status, err := o.Status(ctx, admin.StatusOptions{RoutesOnly: true})
 	if err != nil {
 		return err
 	}

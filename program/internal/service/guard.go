@@ -72,7 +72,7 @@ func findConflict(ctx context.Context, c *config.Config, db database.Database, c
 	if err != nil {
 		return nil, err
 	}
-	s, err := store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	s, err := admin.New(store).Status(ctx, admin.StatusOptions{RoutesOnly: true})
 	if err != nil {
 		return nil, err
 	}

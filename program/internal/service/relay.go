@@ -279,6 +279,7 @@ func withExitCode(err error) error {
 // run runs the relay, and keeps its result.
 func (s *singleRun) run(ctx context.Context, r *relay.Relay) error {
 	result, err := r.RunOnce(ctx)
+	err = explainRefusal(err)
 	s.ended.Store(&outcome{result, err})
 	return err
 }

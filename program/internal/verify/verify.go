@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -33,6 +35,24 @@ const (
 // Inbox says which of the messages a consumer has handled.
 type Inbox interface {
 	Handled(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
+}
+
+// renamedInbox is the inbox of a renamed handler, whose records are stored under these names.
+type renamedInbox struct {
+	Inbox
+	names []string
+}
+
+func (i renamedInbox) Handled(ctx context.Context, _ string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
+	all := map[uuid.UUID]time.Time{}
+	for _, name := range i.names {
+		handled, err := i.Inbox.Handled(ctx, name, ids)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, handled)
+	}
+	return all, nil
 }
 
 // Check says what to compare.
@@ -115,6 +135,10 @@ func Compare(ctx context.Context, c Check) (*Run, error) {
 	route := status.Route(c.Route)
 	if route == nil {
 		return nil, fmt.Errorf("%w: %q (known routes: %q)", admin.ErrNoRoute, c.Route, layout.Routes)
+	}
+	c.Route = route.Name
+	if names := layout.Inboxes[c.Route]; adminview.RunsHandler(route) && names != nil && layout.Current(c.Consumer) == c.Route {
+		c.Inbox = renamedInbox{c.Inbox, names}
 	}
 	r := &Run{check: c, shards: route.Shards, ahead: layout.Now.Sub(began), routeRemembers: Forever}
 	r.Report = Report{Route: c.Route, Consumer: c.Consumer, At: layout.Now.UTC(), Groups: []Group{}, Messages: []Message{}}

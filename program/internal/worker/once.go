@@ -22,8 +22,8 @@ const idleRunPause = 100 * time.Millisecond
 const busyRunPause = 500 * time.Millisecond
 
 // runUntilIdle repeats single runs until one finds nothing due, because handlers may enqueue further messages.
-// roster returns the relays that the last run has seen.
-func (w *worker) runUntilIdle(ctx context.Context, runOnce func(context.Context) (relay.Result, error), roster func() relay.Roster) error {
+// isServed reports whether the last run has seen a running worker with one of the handlers.
+func (w *worker) runUntilIdle(ctx context.Context, runOnce func(context.Context) (relay.Result, error), isServed func() bool) error {
 	var waitUntil time.Time // zero until it waits, and again after progress
 	for {
 		result, err := runOnce(ctx)
@@ -45,7 +45,7 @@ func (w *worker) runUntilIdle(ctx context.Context, runOnce func(context.Context)
 			waitUntil = time.Now().Add(2 * w.config.Lease)
 		}
 		// Another single run does not send what was committed after it began, and a killed one sends nothing.
-		if result.ShardsBusy > 0 && !w.isServed(roster()) && time.Now().Before(waitUntil) {
+		if result.ShardsBusy > 0 && !isServed() && time.Now().Before(waitUntil) {
 			backoff.Pause(ctx, busyRunPause)
 			continue
 		}
@@ -64,10 +64,10 @@ func (w *worker) runUntilIdle(ctx context.Context, runOnce func(context.Context)
 }
 
 // isServed reports whether a running worker has one of the handlers. A single run lists no routes.
-func (w *worker) isServed(roster relay.Roster) bool {
-	for _, member := range roster.Members {
-		for _, route := range w.config.Routes {
-			if slices.Contains(member.Routes, route.Name) {
+func (o *opened) isServed() bool {
+	for _, member := range o.store.roster.Members {
+		for _, name := range o.storedNames() {
+			if slices.Contains(member.Routes, name) {
 				return true
 			}
 		}

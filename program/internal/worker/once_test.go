@@ -38,7 +38,7 @@ func TestOnceWaitsTwoLeasesForAnotherRunAfterItsOwnWork(t *testing.T) {
 				}
 				return result, nil
 			}
-			err := w.runUntilIdle(t.Context(), runOnce, func() relay.Roster { return relay.Roster{} })
+			err := w.runUntilIdle(t.Context(), runOnce, func() bool { return false })
 			if waited := time.Since(workEnded); err != nil || waited != 2*lease {
 				t.Errorf("%s: waited %v, want %v (%v)", name, waited, 2*lease, err)
 			}

@@ -8,7 +8,7 @@ const (
 	NotMigrated     = "the database is not migrated, so nothing is sent; the relay starts automatically after the migration"
 	Resharding      = "shards are being added, so nothing is sent; the relay starts automatically afterwards"
 	NoTables        = "cannot read the outbox tables, so nothing is sent; retrying automatically"
-	CannotContinue  = "cannot continue from the old name's position, so the messages wait; retrying automatically"
+	NoNames         = "cannot read or record the routes' names, so the messages wait; retrying automatically"
 	UnknownRepeats  = "cannot check whether the messages were already sent under another name; starting anyway"
 )
 
@@ -26,7 +26,7 @@ func CheckDatabase(command func(words string) string) string {
 // fixOf returns the attribute "fix" for a text of a StallLog, or "" if there is nothing to do.
 func fixOf(text string, command func(words string) string) string {
 	switch text {
-	case LeaseLost, NoLease, LeaseNotGivenUp, CannotContinue:
+	case LeaseLost, NoLease, LeaseNotGivenUp, NoNames:
 		return CheckDatabase(command)
 	case NotMigrated:
 		return "as the owner of the tables, run " + command("migrate up")

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/internal/headers"
@@ -69,6 +70,9 @@ func (a *Admin) readLayout(ctx context.Context, tx *transaction, layout *admin.L
 		layout.Routes = append(layout.Routes, name)
 		return err
 	}); err != nil {
+		return err
+	}
+	if layout.Names, err = routenames.Read(ctx, tx.coverage()); err != nil {
 		return err
 	}
 	layout.InboxRetention = make(map[string]time.Duration)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
@@ -53,6 +54,20 @@ func pause(ctx context.Context, tx *transaction, route, by, note string) (int64,
 		return 0, err
 	}
 	return sqltx.Affected(tx.ExecContext(ctx, pauseSQL, route, by, note))
+}
+
+// FreeName frees an earlier name of a route. It implements admin.Router.
+func (a *Admin) FreeName(ctx context.Context, name string, entry *admin.Entry) (freed bool, err error) {
+	err = a.audited(ctx, entry, func(tx *transaction, written *admin.Entry) (err error) {
+		if freed, err = routenames.Free(ctx, tx.coverage(), name); err != nil || !freed {
+			return err
+		}
+		return recordEntry(ctx, tx, written, 0)
+	})
+	if err != nil {
+		return false, a.db.errorf("free the name %q: %w", name, err)
+	}
+	return freed, nil
 }
 
 // RemoveRoute deletes everything that the store has about a route. It implements admin.Router. The

@@ -96,7 +96,7 @@ func (r *statusReader) read() []error {
 	if err := r.admin.readLayout(r.ctx, r.tx, &layout); err != nil {
 		return []error{err}
 	}
-	r.status.At, r.status.Shards = layout.Now, layout.Shards
+	r.status.At, r.status.Shards, r.status.Names = layout.Now, layout.Shards, layout.Names
 	for _, name := range layout.Routes {
 		r.status.Routes = append(r.status.Routes, admin.RouteStatus{
 			Name: name, Topics: []string{}, Orphaned: true, Shards: []admin.ShardStatus{}, Parked: []admin.StateCount{},

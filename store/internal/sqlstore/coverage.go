@@ -20,6 +20,13 @@ const (
 	lockShardRowSQL = `SELECT 1 FROM postrider_meta` + shardRowSQL + ` FOR UPDATE`
 	saveShardSQL    = `UPDATE postrider_meta SET coverage = ?` + shardRowSQL
 
+	// The routes' names are in postrider_meta, which relays and operators may update with the grants of every script for
+	// the roles. On MySQL a relay may not insert there, so they are in a row that always exists.
+	namesSQL     = `SELECT coalesce((SELECT coverage FROM postrider_meta WHERE name = {sqlite}'route_names'{mysql}'shards'{end}), '')`
+	lockNamesSQL = `SELECT 1 FROM postrider_meta WHERE name = 'shards' FOR UPDATE`
+	saveNamesSQL = `{sqlite}REPLACE INTO postrider_meta (name, value, coverage) VALUES ('route_names', 0, ?)` +
+		`{mysql}UPDATE postrider_meta SET coverage = ? WHERE name = 'shards'{end}`
+
 	topicGroupsSQL = `SELECT topic, min(seq), max(seq), count(*), count(CASE WHEN expires IS NULL OR expires > {now} THEN 1 END), max(created_at)
 	FROM (SELECT seq, topic, created_at, expires FROM {log} WHERE seq BETWEEN ?1 AND ?2 ORDER BY seq LIMIT ?3) AS l GROUP BY topic`
 	topicMessagesSQL   = `SELECT seq, created_at, coalesce(expires <= {now}, 0) FROM {log} WHERE seq BETWEEN ?1 AND ?2 AND topic = ?3 ORDER BY seq`
@@ -127,6 +134,11 @@ func (r coverageReader) eachParked(ctx context.Context, statement string, each f
 	})
 }
 
+func (r coverageReader) Names(ctx context.Context) (names string, err error) {
+	err = r.q.QueryRowContext(ctx, namesSQL).Scan(&names)
+	return names, err
+}
+
 // coverageWriter implements coverage.Writer.
 type coverageWriter struct {
 	coverageReader
@@ -165,6 +177,13 @@ func (w coverageWriter) LockShard(ctx context.Context, shard int) error {
 
 func (w coverageWriter) SaveShard(ctx context.Context, shard int, stored string) error {
 	_, err := w.tx.ExecContext(ctx, logSQL(saveShardSQL, shard), stored)
+	return err
+}
+
+func (w coverageWriter) LockNames(ctx context.Context) error { return w.tx.lock(ctx, lockNamesSQL) }
+
+func (w coverageWriter) SaveNames(ctx context.Context, names string) error {
+	_, err := w.tx.ExecContext(ctx, saveNamesSQL, names)
 	return err
 }
 

@@ -119,7 +119,7 @@ func (l *lease) markStart(ctx context.Context, tx *transaction) error {
 	return err
 }
 
-// unmarkStart deletes the start marks of a route that is removed or renamed.
+// unmarkStart deletes the start marks of a route that is removed.
 func unmarkStart(ctx context.Context, tx *transaction, route string) error {
 	var shards []int
 	err := sqltx.EachRow(ctx, tx, markedShardsSQL, []any{route}, func(scan func(...any) error) error {

@@ -11,7 +11,7 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// A deploy renames the handler billing to invoices, and removes the handler mail.
+// A deploy renames the handler billing to invoices, and removes the handler mail. It is rolled back, and repeated.
 func TestRenamedAndRemovedHandlers(t *testing.T) {
 	each(t, everyVariant, func(t *testing.T, v variant) {
 		db := v.postgres(t)
@@ -53,11 +53,25 @@ func renameBilling(v variant, db *database, old *worker) (updated *worker) {
 	db.awaitSent("billing", 2)
 	old.stop()
 
-	db.enqueue(handled, message("billing", "c", insert))
-	db.awaitSent("invoices", 4)
-	db.replay("invoices")
-	db.expectNumbers("invoices", "b", "")
+	latest := message("billing", "c", insert)
+	db.enqueue(handled, latest)
+	db.await(4, "SELECT count(*) FROM @messages WHERE route <> 'mail' AND state = 'sent'")
+	db.operate("replay", "--route", "invoices", "--since", "24h", "--yes")
+	db.await(0, "SELECT count(*) FROM @parked")
 	db.expectNumbers("invoices", "c", "0")
+
+	rolledBack := v.start(db, description{LeaseMS: 2000, Handlers: []handler{{Name: "billing"}}})
+	rolledBack.awaitReady()
+	updated.stop()
+	afterwards := message("billing", "d", insert)
+	db.enqueue(latest, afterwards)
+	db.awaitCommitted(afterwards)
+	db.await(0, "SELECT count(*) FROM @messages WHERE route <> 'mail' AND state = 'pending'")
+	db.expectNumbers("billing", "c", "")
+	check(db.t, db.has(1, "SELECT count(*) FROM effects WHERE k = 'b'"))
+
+	updated = v.start(db, description{LeaseMS: 2000, Handlers: []handler{invoices}})
+	rolledBack.stop()
 	return updated
 }
 

@@ -70,11 +70,11 @@ func migration(name string, upgrade bool) subject {
 
 func startRelay(r *rig) { r.relay(r.url, "--source", "poll") }
 
-// aRelay continues a route, takes the lease, settles with and without rows, cleans, and stops.
+// aRelay renames a route, takes the lease, settles with and without rows, cleans, and stops.
 func aRelay(name, source string, v verdict) subject {
 	return subject{name: name, verdict: v, after: startRelay, prepare: func(r *rig) {
 		r.run("migrate up --shards 1")
-		r.addRoute("old")
+		r.addRoute("main")
 		r.traffic()
 	}, act: func(r *rig, db string, until func(func() bool) bool) {
 		p := r.relay(db, "--source", source, "--retention-sent", "1s")
@@ -234,7 +234,6 @@ func TestRelayFreezesWithinARequest(t *testing.T) {
 		"with rows, row moved": {text: "WITH f AS (UPDATE", verdict: freezeIfFound, withRows: true, moved: true},
 		"plain":                {text: "SET pos =", verdict: freezeIfFound},
 		"close":                {text: "SET lease_until = '-infinity'", verdict: freezeWithin},
-		"continue":             {text: "SET route = $N, token", verdict: freezeWithin},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

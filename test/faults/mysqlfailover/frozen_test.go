@@ -28,18 +28,18 @@ type life struct {
 }
 
 func (l *life) relay(owner string, store relay.Store) *running {
-	route := l.to.route("main")
-	route.Continue = "old"
+	route := l.to.route("renamed")
+	route.Continue = "main"
 	return start(l.t, relay.Config{Store: store, Owner: owner, Lease: frozenLease, Routes: []relay.Route{route}, Retention: relay.Retention{Sent: time.Nanosecond}})
 }
 
-// live lets a relay continue a route, take the lease, number, send, park, clean and stop. It returns
+// live lets a relay rename a route, take the lease, number, send, park, clean and stop. It returns
 // early if judge freezes the relay.
 func live(t *testing.T, f mysqltest.Flavor, within bool, judge func(statement) bool) *life {
 	l := &life{database: migrated(t, mysqltest.Database(t, f), 1)}
 	l.within = within
 	l.thawed, l.thaw = context.WithCancel(t.Context())
-	l.exec(`INSERT INTO postrider_cursor (route, shard, token, owner, expires, started, pos, unsettled, topics) VALUES ('old', 0, 1, '', 0, 0, 0, '[]', '["**"]')`)
+	l.exec(`INSERT INTO postrider_cursor (route, shard, token, owner, expires, started, pos, unsettled, topics) VALUES ('main', 0, 1, '', 0, 0, 0, '[]', '["**"]')`)
 	l.exec(`INSERT INTO postrider_outbox (topic, message_key, payload, not_before)
 		VALUES ('t', 'k', 'refuse', NULL), ('t', 'k', 'blocked', NULL), ('t', '', 'later', '2999-01-01')`)
 	login := l.login.Clone()

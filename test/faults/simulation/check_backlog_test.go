@@ -77,11 +77,11 @@ func (l *lease) noteDeparture(began time.Duration, outcomes []relay.Outcome) {
 }
 
 // backlog checks that the reported backlog shrinks by no more than what has left it, and that the route catches up
-// only while it sends. A route whose topics or name change counts other messages afterwards.
+// only while it sends. A route whose topics change counts other messages afterwards.
 func (c *checker) backlog(route int) {
 	r := c.past.routes[route]
 	topicsChange := slices.ContainsFunc(c.past.messages, func(m *message) bool { return c.topicChanged(route, m.topic) })
-	if topicsChange || r.retired || len(r.renamed) > 0 {
+	if topicsChange || r.retired {
 		return
 	}
 	for _, change := range r.backlog {

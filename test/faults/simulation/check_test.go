@@ -65,10 +65,8 @@ type violation struct {
 	other   *message // that has overtaken it
 	attempt *attempt
 	during  span         // the message has waited
-	kind    admin.Kind   // of the finding
 	state   outbox.State // that is listed or miscounted
 	text    string
-	known   string // the name of the known bug that explains it
 }
 
 func (v violation) String() string {

@@ -74,9 +74,9 @@ func (c *checker) mayBeRemoved(index int, topic string, during span) bool {
 }
 
 // mustBeRemoved reports whether the topic is removed for all of the time. The relays of a route that is
-// renamed or added meanwhile need not agree on the latest subscription.
+// added meanwhile need not agree on the latest subscription.
 func (c *checker) mustBeRemoved(index int, topic string, during span) bool {
-	if c.anyRelay(index, during, holdsKeys) || len(c.past.routes[index].renamed) > 0 || c.plan.Routes[index].Off {
+	if c.anyRelay(index, during, holdsKeys) || c.plan.Routes[index].Off {
 		return false
 	}
 	var gone, lastStart time.Duration // of the relays with the topic
@@ -152,11 +152,9 @@ func (c *checker) mustInheritDiscard(index int, m *message) bool {
 		return false
 	}
 	routes := 0
-	for i, r := range c.past.routes {
+	for i := range c.past.routes {
 		if c.tookBeforeDiscard(i, m) {
-			if routes++; r.recreated || len(r.renamed) > 0 {
-				routes++
-			}
+			routes++
 		}
 	}
 	return routes < 2
@@ -170,7 +168,7 @@ func (c *checker) tookBeforeDiscard(index int, m *message) bool {
 func (c *checker) sentBeforeDiscard(m *message) bool {
 	for i, r := range c.past.routes {
 		d := &m.on[i]
-		if d.recorded() && d.first != nil && d.first.to < m.unroutedDiscard.from && !r.retired && !r.recreated && !c.mayKeepPrinted(i) && !c.topicChanged(i, m.topic) {
+		if d.recorded() && d.first != nil && d.first.to < m.unroutedDiscard.from && !r.retired && !c.mayKeepPrinted(i) && !c.topicChanged(i, m.topic) {
 			return true
 		}
 	}
@@ -186,7 +184,7 @@ func (c *checker) mayInheritDiscard(index int, m *message) bool {
 		return false
 	}
 	r := c.past.routes[index]
-	return c.topicChanged(index, m.topic) || r.recreated || r.began >= m.unroutedDiscard.from
+	return c.topicChanged(index, m.topic) || r.began >= m.unroutedDiscard.from
 }
 
 // passedOver checks a message that the route has not sent, and will not send by itself.
@@ -233,7 +231,7 @@ func (c *checker) mayHaveOutcome(m *message) bool {
 		state := c.seen.listed[listing{r.Settings.Name, m.id}].State
 		takes := c.anyRelay(i, always, func(r route) bool { return r.takes(m.topic) })
 		startsLater := m.tx.from <= c.past.routes[i].began && c.anyRelay(i, always, func(r route) bool { return r.Settings.Start == relay.StartNow })
-		if m.on[i].got(accepted, c.seen.to) || state != "" && state != admin.Skipped || takes && (startsLater || c.mayBeGivenUp(i, m) || c.past.routes[i].recreated) {
+		if m.on[i].got(accepted, c.seen.to) || state != "" && state != admin.Skipped || takes && (startsLater || c.mayBeGivenUp(i, m)) {
 			return true
 		}
 	}
@@ -244,7 +242,7 @@ func (c *checker) mayHaveOutcome(m *message) bool {
 func (c *checker) delivered(m *message) (sent bool) {
 	for i := range c.plan.Routes {
 		recorded := m.on[i].recorded()
-		if !recorded && c.topicChanged(i, m.topic) || c.past.routes[i].recreated {
+		if !recorded && c.topicChanged(i, m.topic) {
 			return false
 		}
 		sent = sent || (recorded && !c.mayKeepPrinted(i))

@@ -138,13 +138,13 @@ func (c *checker) counts(route int, name string, counts map[outbox.State]int64) 
 func (c *checker) noFalseAlarms() {
 	for _, f := range c.seen.status.Findings(0) {
 		if f.Bad && f.Kind != admin.KindFailed && f.Kind != admin.KindUnrouted {
-			c.report(violation{rule: ruleFalseAlarm, route: c.routeNamed(f.Route), kind: f.Kind}, "Status reports at %v: %s: %s: %s", c.seen.to, f.Route, f.Kind, f.Text)
+			c.report(violation{rule: ruleFalseAlarm, route: c.routeNamed(f.Route)}, "Status reports at %v: %s: %s: %s", c.seen.to, f.Route, f.Kind, f.Text)
 		}
 	}
 	for route, name := range c.served() {
 		for _, s := range c.statsOf(name) {
 			if s.Unfit != "" || s.Stuck || s.Yielded || s.Stalled != "" {
-				c.report(violation{rule: ruleFalseAlarm, route: route, kind: admin.KindAway}, "a relay is not ready at %v: %s", c.seen.to, cmp.Or(s.Unfit, s.Stalled, s.LastError))
+				c.report(violation{rule: ruleFalseAlarm, route: route}, "a relay is not ready at %v: %s", c.seen.to, cmp.Or(s.Unfit, s.Stalled, s.LastError))
 			}
 		}
 	}

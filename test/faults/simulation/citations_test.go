@@ -33,26 +33,18 @@ func guarantees(t *testing.T) map[string]string {
 
 func TestEachExcuseQuotesTheGuarantees(t *testing.T) {
 	sections := guarantees(t)
-	checkQuotes := func(name string) (file *ast.File, quotes int) {
+	names, err := filepath.Glob("*.go")
+	must(t, err)
+	for _, name := range names {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 		must(t, err)
 		for _, comment := range file.Comments {
 			for _, found := range citation.FindAllStringSubmatch(comment.Text(), -1) {
-				quotes++
 				if !strings.Contains(sections[found[1]+found[2]], found[3]) {
 					t.Errorf("%s quotes what the page does not say: %s", name, found[0])
 				}
 			}
 		}
-		return file, quotes
-	}
-	if _, quotes := checkQuotes("known_test.go"); quotes != len(knownBugs) {
-		t.Errorf("%d known bugs have %d quotes", len(knownBugs), quotes)
-	}
-	names, err := filepath.Glob("*.go")
-	must(t, err)
-	for _, name := range names {
-		file, _ := checkQuotes(name)
 		if !strings.HasPrefix(name, "check_") {
 			continue
 		}

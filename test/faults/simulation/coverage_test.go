@@ -18,6 +18,10 @@ func (t tables) Cursors(ctx context.Context, shard int, routes []string) ([]*cov
 	return query(ctx, t.p, "Cursors", func() ([]*coverage.Cursor, error) { return t.inner.Cursors(ctx, shard, routes) })
 }
 
+func (t tables) Names(ctx context.Context) (string, error) {
+	return query(ctx, t.p, "Names", func() (string, error) { return t.inner.Names(ctx) })
+}
+
 func (t tables) Shard(ctx context.Context, shard int) (coverage.ShardRow, error) {
 	return query(ctx, t.p, "Shard", func() (coverage.ShardRow, error) { return t.inner.Shard(ctx, shard) })
 }

@@ -8,11 +8,10 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// directed is a small plan for one situation. If a known bug has its name, the plan must show that bug.
+// directed is a small plan for one situation.
 type directed struct {
 	name string
 	plan plan
-	only []string // the backends that have the bug; nil: all
 	on   []string // the backends that run it; nil: all
 	long bool     // it waits for the relay's built-in times, so in real time only `make soak` runs it
 }
@@ -109,12 +108,12 @@ var directedPlans = []directed{
 		{Do: load{Name: "m", Topics: onlyA, Count: 1}},
 		{5 * time.Second, act{Action: admin.Replay, Percent: 100}},
 	}}},
-	{name: "status-omits-late-commits", only: []string{"postgres"}, plan: plan{Routes: plain, Steps: []step{
+	{name: "status-omits-late-commits", plan: plan{Routes: plain, Steps: []step{
 		{Do: load{Name: "late", Topics: onlyA, Count: 500, PerTransaction: 500, Keyless: 100, Open: 40 * time.Second}},
 		{time.Second, load{Name: "m", Topics: onlyA, Count: 30, Over: 30 * time.Second}},
 		{35 * time.Second, shutdown{For: 15 * time.Second}},
 	}}},
-	{name: "status-counts-gaps", only: []string{"postgres"}, plan: plan{Routes: plain, Steps: []step{
+	{name: "status-counts-gaps", plan: plan{Routes: plain, Steps: []step{
 		{Do: load{Name: "other", Topics: []string{"b"}, Count: 5, PerTransaction: 5, Open: 10 * time.Second}},
 		{time.Second, load{Name: "m", Topics: onlyA, Count: 1}},
 		{4 * time.Second, shutdown{For: 10 * time.Second}},

@@ -56,9 +56,6 @@ func (w *world) check(o *observation, rules func(*checker)) []violation {
 	defer w.mu.Unlock()
 	c := &checker{past: &w.history, plan: w.plan, backend: w.backend, timed: w.timed, seen: o}
 	rules(c)
-	for i := range c.violations {
-		c.violations[i].known = explain(c, c.violations[i])
-	}
 	return c.violations
 }
 
@@ -71,9 +68,9 @@ func (w *world) settle(rules func(*checker), meanwhile func()) {
 		violations := w.check(w.observed, rules)
 		w.mu.Lock()
 		began = max(began, w.acted) // a held key may need one action after another
-		quiet, limit := w.now()-max(began, w.progressed), w.patienceFor(violations)
-		done := len(violations) == 0 || quiet > limit || len(unexplained(w.errors)) > 0
-		if done && quiet > limit {
+		quiet := w.now() - max(began, w.progressed)
+		done := len(violations) == 0 || quiet > patience || len(w.errors) > 0
+		if done && quiet > patience {
 			w.errors = append(w.errors, violations...)
 		}
 		w.mu.Unlock()
@@ -82,16 +79,6 @@ func (w *world) settle(rules func(*checker), meanwhile func()) {
 		}
 		w.sleep(min(2*time.Second+(w.now()-began)/2, time.Minute))
 	}
-}
-
-func (w *world) patienceFor(violations []violation) time.Duration {
-	switch {
-	case w.patient || len(unexplained(violations)) > 0:
-		return patience
-	case slices.ContainsFunc(violations, func(v violation) bool { return v.rule == ruleStalled }):
-		return time.Minute // for a relay to yield
-	}
-	return w.scale(5 * time.Second)
 }
 
 // audit checks rules now. Relays go on, and outcomes take a moment to commit, so it may need several tries.

@@ -126,7 +126,7 @@ func (p pause) run(w *world) {
 	}
 	w.locked(func() {
 		r := w.routes[p.Route]
-		r.pauses[name] = append(r.pauses[name], span{w.now(), w.now() + w.scale(p.For)})
+		r.pauses = append(r.pauses, span{w.now(), w.now() + w.scale(p.For)})
 		w.handOver(w.scale(p.For))
 	})
 	w.sleep(p.For)

@@ -13,7 +13,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Each case falsifies the record of a healthy run. The checker must notice, and no known bug may excuse it.
+// Each case falsifies the record of a healthy run. The checker must notice.
 func TestCheckerNotices(t *testing.T) {
 	list := func(o *observation, m *message, s outbox.State) {
 		o.listed[listing{"r", m.id}] = admin.Standing{State: s}
@@ -49,7 +49,6 @@ func TestCheckerNotices(t *testing.T) {
 	} {
 		t.Run(string(want), func(t *testing.T) {
 			w := verify(t, inMemory, plan{Routes: plain, Steps: []step{{Do: load{Name: "m", Topics: onlyA, Count: 2, Over: time.Minute}}}}, options{timed: true})
-			w.routes[0].recreated = want == ruleLost || want == ruleOwed
 			falsify(w.messages[0], &w.messages[0].on[0], w.observed)
 			mustNotice(t, w, want)
 		})
@@ -78,7 +77,7 @@ func TestCheckerNotices(t *testing.T) {
 func mustNotice(t *testing.T, w *world, want rule) {
 	t.Helper()
 	got := w.check(w.observed, func(c *checker) { c.history(); c.atRest() })
-	if !slices.ContainsFunc(unexplained(got), func(v violation) bool { return v.rule == want }) {
+	if !slices.ContainsFunc(got, func(v violation) bool { return v.rule == want }) {
 		t.Errorf("got only %v", got)
 	}
 }
@@ -171,14 +170,6 @@ func TestEachRouteSettingHasAChange(t *testing.T) {
 	}
 }
 
-func TestEachKnownBugHasAPlan(t *testing.T) {
-	for _, bug := range knownBugs {
-		if !slices.ContainsFunc(allDirected(), func(d directed) bool { return d.name == bug.name }) {
-			t.Errorf("add %s to directedPlans", bug.name)
-		}
-	}
-}
-
 func TestSeedFixesThePlan(t *testing.T) {
 	for seed := range int64(20) {
 		text := literal(generate(seed))
@@ -197,7 +188,7 @@ func TestFailurePrintsAShrunkPlanAndItsLog(t *testing.T) {
 		{Do: refuseForever{load{Name: "m", Topics: onlyA, Count: 4}}},
 		{time.Second, kill{}},
 	}}, options{})
-	if len(unexplained(w.errors)) == 0 {
+	if len(w.errors) == 0 {
 		t.Fatal("the stall was not noticed")
 	}
 	got := diagnose(t, w)

@@ -55,7 +55,7 @@ func onEachBackend(t *testing.T, test func(*testing.T, backend)) {
 
 // optionsFor trusts real time only in `make soak`, because an overloaded machine misses any deadline.
 func optionsFor(b backend) options {
-	return options{timed: b.fakeTime || testsize.Full(), patient: b.name == inMemory.name}
+	return options{timed: b.fakeTime || testsize.Full()}
 }
 
 // together runs subtests a few at a time. In real time they mostly wait, so -parallel would allow too few.
@@ -96,7 +96,7 @@ func TestRandomPlans(t *testing.T) {
 			names = append(names, fmt.Sprint(first+int64(i)))
 		}
 		var mu sync.Mutex
-		messages, arrivals, empty, plansWith := 0, 0, 0, map[string]int{}
+		messages, arrivals, empty := 0, 0, 0
 		reached, finished, stalled := reach{}, 0, 0
 		together(t, b, names, func(t *testing.T, i int) {
 			w := verify(t, b, generate(first+int64(i)), optionsFor(b))
@@ -109,9 +109,6 @@ func TestRandomPlans(t *testing.T) {
 			finished++
 			stalled += min(w.stalls, 1)
 			reached.add(w)
-			for bug := range w.bugs() {
-				plansWith[bug]++
-			}
 		})
 		if empty > len(names)/100 {
 			t.Errorf("%d of %d plans deliver no message", empty, len(names))
@@ -119,7 +116,7 @@ func TestRandomPlans(t *testing.T) {
 		if ranAll := len(names) >= b.plansInCI() && finished == len(names); ranAll && !t.Failed() {
 			reached.require(t, b, finished)
 		}
-		t.Logf("%d plans, %d messages, %d arrivals; %d plans with stalls; plans with known bugs: %v", len(names), messages, arrivals, stalled, plansWith)
+		t.Logf("%d plans, %d messages, %d arrivals; %d plans with stalls", len(names), messages, arrivals, stalled)
 	})
 }
 
@@ -180,13 +177,7 @@ func TestDirectedPlans(t *testing.T) {
 			if isSecondBackend || d.long {
 				testsize.Slow(t)
 			}
-			w := verify(t, b, d.plan, options{timed: o.timed, patient: o.patient || d.long && testsize.Full()})
-			known := slices.ContainsFunc(knownBugs, func(bug knownBug) bool { return bug.name == d.name })
-			if v, found := w.bugs()[d.name]; found {
-				t.Log("known bug: ", v)
-			} else if known && o.timed && (d.only == nil || slices.Contains(d.only, b.name)) {
-				t.Errorf("the plan does not show the bug: if it is fixed, delete it from knownBugs\n%s", excerpt(t, w, violation{}))
-			}
+			verify(t, b, d.plan, o)
 		})
 	})
 }
@@ -206,20 +197,10 @@ func TestRollingChanges(t *testing.T) {
 	}
 }
 
-// bugs returns a violation for each known bug that the run has met.
-func (w *world) bugs() map[string]violation {
-	met := map[string]violation{}
-	for _, v := range slices.Backward(w.errors) {
-		met[v.known] = v
-	}
-	delete(met, "")
-	return met
-}
-
-// verify runs a plan, and fails the test if a violation is no known bug.
+// verify runs a plan, and fails the test after any violation.
 func verify(t *testing.T, b backend, p plan, o options) *world {
 	w := simulate(t, b, p, o)
-	if len(unexplained(w.errors)) > 0 {
+	if len(w.errors) > 0 {
 		t.Errorf("on %s with %s=%d\n%s", b.name, testsize.EnvSeed, p.Seed, diagnose(t, w))
 	}
 	return w
@@ -230,14 +211,14 @@ const shrinkTime = 2 * time.Minute
 
 // diagnose describes a failed run by the simplest plan that breaks the same rule.
 func diagnose(t *testing.T, w *world) string {
-	original := unexplained(w.errors)[0]
+	original := w.errors[0]
 	v, end := original, time.Now().Add(shrinkTime)
 	shrink(w.plan, func(p plan) bool {
 		if time.Now().After(end) {
 			return false
 		}
 		again := simulate(t, w.backend, p, w.options)
-		for _, other := range unexplained(again.errors) {
+		for _, other := range again.errors {
 			if other.rule == v.rule {
 				w, v = again, other
 				return true

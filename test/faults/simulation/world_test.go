@@ -54,8 +54,6 @@ type world struct {
 type options struct {
 	// timed checks how long things take. In real time that needs a machine that is not overloaded.
 	timed bool
-	// patient gives a known bug as much time to go away as any other violation.
-	patient bool
 }
 
 // simulate runs a plan, and returns the world at its end.
@@ -86,10 +84,7 @@ func newWorld(t *testing.T, b backend, p plan, o options) *world {
 	w.deployed.Store(&p.Routes)
 	for range p.Routes {
 		w.receivers = append(w.receivers, receiverState{epochs: map[int]int{}})
-		w.routes = append(w.routes, &routeHistory{
-			began: forever, shards: map[int]bool{}, renamed: map[string]bool{}, leasedAt: map[string]time.Duration{},
-			pauses: map[string][]span{},
-		})
+		w.routes = append(w.routes, &routeHistory{began: forever, shards: map[int]bool{}})
 	}
 	for range p.Relays {
 		w.replicas = append(w.replicas, &replica{changing: newLock()})

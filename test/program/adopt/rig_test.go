@@ -115,11 +115,14 @@ type broker struct {
 }
 
 // relay runs the route outbox in this process.
-func (r *rig) relay() *broker {
+func (r *rig) relay() *broker { return r.relayAs("outbox", "") }
+
+// relayAs starts a relay whose route has this name, and continues from.
+func (r *rig) relayAs(name, from string) *broker {
 	b := &broker{rig: r}
 	rl := must(relay.New(relay.Config{
 		Store: must(poll.New(poll.Config{Pool: r.pool}))(r), Logger: slog.New(slog.NewTextHandler(r.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
-		Routes: []relay.Route{{Name: "outbox", Topics: []string{"**"}, Publisher: b}},
+		Routes: []relay.Route{{Name: name, Continue: from, Topics: []string{"**"}, Publisher: b}},
 	}))(r)
 	ctx, cancel := context.WithCancel(r.Context())
 	var running sync.WaitGroup

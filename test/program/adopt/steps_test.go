@@ -41,11 +41,10 @@ func TestSwitchStartsAtTheFirstUnsentRow(t *testing.T) {
 	r.await(`SELECT paused_at IS NOT NULL FROM postrider.route`, "t")
 	r.adopt("--switch", "--unsent", "false")
 	b.gets("b c d")
+	b.stop()
+	r.relayAs("renamed", "outbox") // it marks the rows under any name
 	r.exec(`INSERT INTO outbox (payload) VALUES ('bad')`)
 	r.await(`SELECT status FROM outbox ORDER BY id`, "taken sent sent sent sent failed")
-	if _, err := pgstore.Continue(t.Context(), r.pool, "", "new", "outbox"); err == nil || !strings.Contains(err.Error(), "must keep its name") {
-		t.Errorf("the route is renamed: %v", err)
-	}
 }
 
 // Each step waits for a transaction that is open, and lets the other ones go on meanwhile.

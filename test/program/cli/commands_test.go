@@ -105,10 +105,10 @@ func TestListAndRelayPrintCommandsThatRun(t *testing.T) {
 
 	s.run("pause", "shop")
 	p, _ = start(settings(strings.Replace(old, "shop", "new, continue: shop", 1)))
-	line := p.awaitLog("route waits to continue from the old name's position")
-	_, resume, _ = strings.Cut(line, "if it is paused, run ")
-	sh(t, strings.ReplaceAll(strings.TrimSuffix(resume, "\"\n"), `\\`, `\`))
 	p.awaitLog("route continues from the old name's position")
+	if list := s.run("route", "list"); !strings.Contains(list, "new (was shop)") || !strings.Contains(s.run("status"), "PAUSED") {
+		t.Errorf("the renamed route is not listed with both names, or not paused:\n%s", list)
+	}
 	p.signal(syscall.SIGTERM)
 	p.wantExit(0)
 }

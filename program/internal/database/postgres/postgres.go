@@ -321,7 +321,5 @@ func (p *DB) Handled(ctx context.Context, consumer string, ids []uuid.UUID) (map
 
 // HasConsumer implements database.Database. The order makes the planner use an index.
 func (p *DB) HasConsumer(ctx context.Context, consumer string) (found bool, err error) {
-	err = p.Pool.QueryRow(ctx, `SELECT count(*) > 0 FROM (
-		SELECT FROM `+p.Schema.Table("inbox")+` WHERE consumer = $1 ORDER BY id LIMIT 1) AS i`, consumer).Scan(&found)
-	return found, err
+	return pginbox.HasRecords(ctx, p.Pool, p.Schema.Table("inbox"), consumer)
 }

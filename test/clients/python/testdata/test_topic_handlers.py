@@ -143,7 +143,7 @@ class Batches(unittest.TestCase):
         script.chmod(0o700)
         with script.with_suffix(".deliveries").open("w") as file:
             for number, steps in enumerate(batches):
-                line = {"type": "deliver", "call": number, "handler": w.name, "ask_after_ms": 2**53}
+                line = {"type": "deliver", "call": number, "handler": w.name, "inbox": w.name, "ask_after_ms": 2**53}
                 print(json.dumps({**line, "messages": list(map(message, steps))}), file=file)
         results = script.with_suffix(".results")
         results.touch()
