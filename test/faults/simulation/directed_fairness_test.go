@@ -148,12 +148,12 @@ var fairnessPlans = []directed{
 		},
 	}},
 
-	{name: "retried-messages-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{},
+	{name: "retried-messages-of-a-tenant", on: onMemory, plan: retriedTogether(releasing,
 		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
 	)},
 	// A refused head has its followers parked, and they come back by themselves in any order.
 	{name: "retried-messages-in-runs", on: onMemory, plan: plan{
-		Routes: oneRoute(relay.Route{Concurrency: 1}, runs, receiver{Latency: 300 * time.Millisecond, Gateway: 15}),
+		Routes: oneRoute(relay.Route{Concurrency: 1, OnFailure: relay.Release}, runs, receiver{Latency: 300 * time.Millisecond, Gateway: 15}),
 		Steps: []step{
 			{Do: outage{Load: "m", Answer: permanent, For: 45 * time.Second}},
 			{time.Second, burst("m", 480, 12)},
@@ -161,7 +161,7 @@ var fairnessPlans = []directed{
 		},
 	}},
 	{name: "retried-messages-in-an-outage-of-a-small-memory", on: onMemory, plan: plan{
-		Limits: relay.Limits{InFlightMessages: 40}, Routes: oneRoute(relay.Route{}, webhook, receiver{Placeholder: perTopic}),
+		Limits: relay.Limits{InFlightMessages: 40}, Routes: oneRoute(releasing, webhook, receiver{Placeholder: perTopic}),
 		Steps: []step{
 			{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
 			{time.Second, burst("m", 60, 15)},

@@ -36,6 +36,8 @@ func oneRoute(settings relay.Route, m mode, to receiver) []route {
 
 var plain = oneRoute(relay.Route{}, batches, receiver{})
 
+var releasing = relay.Route{OnFailure: relay.Release}
+
 var directedPlans = []directed{
 	{name: "topic-rollout-skips", plan: plan{Shards: 4, Routes: plain, Steps: []step{
 		{Do: deploy{Change: "Topics", Overlap: 30 * time.Second}},
@@ -79,7 +81,7 @@ var directedPlans = []directed{
 		{7 * time.Second, actOnLoads{admin.Discard, []string{"blocked", "unread"}}},
 		{11 * time.Second, act{Action: admin.Retry, Percent: 100}},
 	}}},
-	{name: "discard-precedes-an-earlier-failure", on: onMemory, plan: plan{Routes: oneRoute(relay.Route{}, handler, receiver{Latency: 2 * time.Second}), Steps: []step{
+	{name: "discard-precedes-an-earlier-failure", on: onMemory, plan: plan{Routes: oneRoute(releasing, handler, receiver{Latency: 2 * time.Second}), Steps: []step{
 		{Do: outage{Load: "bad", Answer: permanent, For: 10 * time.Second}},
 		{time.Second, load{Name: "slow", Topics: onlyA, Count: 2}},
 		{1500 * time.Millisecond, load{Name: "bad", Topics: onlyA, Count: 1}},
@@ -150,7 +152,7 @@ var directedPlans = []directed{
 	}},
 	// The messages for the other destinations are parked behind the refused one, so they cannot show anything.
 	{name: "retried-followers-prevent-yield", on: onMemory, plan: plan{
-		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{Placeholder: perTopic}}},
+		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics, OnFailure: relay.Release}, Mode: webhook, Receiver: receiver{Placeholder: perTopic}}},
 		Steps: []step{
 			{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
 			{time.Second, load{Name: "m", Topics: topics, Count: 12}},

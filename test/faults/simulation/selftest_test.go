@@ -137,7 +137,7 @@ var falsifiedBacklogs = []struct {
 		{2 * time.Minute, burst("late", 1, 1)},
 	}}, enqueuedTogether},
 	{"told attempt", ruleTold, twoInABatch, func(first, _ *message) { first.on[0].first.told.Last = true }},
-	{"retry order", ruleRetryOrder, plan{Routes: plain, Steps: []step{
+	{"retry order", ruleRetryOrder, plan{Routes: oneRoute(releasing, batches, receiver{}), Steps: []step{
 		{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
 		{time.Second, burst("m", 2, 1)},
 	}}, func(first, _ *message) { first.on[0].first.arrival += 10 }},

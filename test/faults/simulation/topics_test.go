@@ -35,8 +35,6 @@ func movePlan(heir route) plan {
 
 var laterRoute = route{Settings: relay.Route{Name: "later", Topics: []string{newTopic}}, Off: true}
 
-var releasing = relay.Route{OnFailure: relay.Release}
-
 var topicPlans = []directed{
 	{name: "removed-topic-blocks-keys", plan: plan{Routes: twoTopics(releasing, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, bothTopics...)},
