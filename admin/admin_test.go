@@ -25,7 +25,7 @@ func TestFindings(t *testing.T) {
 		{Name: "slow", Pending: 9, Shards: shards, OldestPending: now.Add(-2 * time.Minute)},
 		{Name: "paused", Orphaned: true, Paused: true, PausedAt: now.Add(-2 * time.Hour), PausedBy: "anna", Pending: 3, OldestPending: now.Add(-time.Hour)},
 		{Name: "failing", Shards: shards, Parked: count(outbox.StateFailed, 1, false), LastError: "no such queue"},
-		{Name: "holding", Shards: shards, Parked: append(count(outbox.StateFailed, 2, false), count(outbox.StateBlocked, 31, false)...), LastError: "too large"},
+		{Name: "holding", Shards: shards, Parked: append(count(outbox.StateFailed, 2, false), count(outbox.StateBlocked, 31, false)...), Held: admin.Held{Keys: 2, Messages: 31}, LastError: "too large"},
 		{Name: "trying", Shards: shards, Parked: append(count(outbox.StateRetrying, 5, true), count(outbox.StateBlocked, 2, false)...)},
 	}, Unrouted: []admin.Unrouted{{Topic: "lost", Messages: 2, Newest: now.Add(-time.Minute)}}, Found: []admin.Finding{
 		{Kind: "slot", Text: "a slot keeps much"}, {Kind: "hidden", Bad: true, Route: "well", Text: "a policy hides rows"},
@@ -45,7 +45,7 @@ func TestFindings(t *testing.T) {
 		"bad stuck slow: messages are late. 9 messages are waiting, the oldest for 2m. Relays relay-1, relay-2 are running.",
 		"bad paused paused: paused by anna 2h ago. 3 messages will wait until you resume it. The oldest has been waiting for 1h.",
 		"bad failed failing: 1 message failed. Failed messages are kept, but are not retried automatically. Error: no such queue",
-		"bad failed holding: 2 messages failed. Failed messages are kept, but are not retried automatically. 31 messages are blocked behind an earlier message of the same key. Only those behind a failed message wait until you act. Error: too large",
+		"bad failed holding: 2 messages failed, and block their keys. 31 messages of those keys will wait until you act. Other keys are not affected. Failed messages are kept, but are not retried automatically. Error: too large",
 		"bad unrouted : no route subscribes to topic lost. 2 messages are unsent, the newest enqueued 1m ago.",
 		"note slot : a slot keeps much",
 		"note orphaned idle: no relay is running for it. No messages are waiting.",

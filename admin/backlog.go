@@ -11,7 +11,8 @@ import (
 )
 
 // Backlog names the keys and tenants of a route that have the most unsent messages. Each relay reports
-// the largest ones among the messages that it has read, so the numbers are lower bounds.
+// the largest ones among the messages that it has read, so the numbers are lower bounds. A key that a failed
+// message blocks is left out: see Held.
 type Backlog struct {
 	Route string `json:"route"`
 	// Keys and Tenants are sorted by size, the largest first.
@@ -22,7 +23,6 @@ type Backlog struct {
 	// LimitReached means that a relay cannot set more messages aside, so newer ones wait behind the backlog.
 	LimitReached bool `json:"limit_reached,omitempty"`
 	// SuggestOrderNone means that the Keys are sent in order to a destination that keeps no order.
-	// It is false with on_failure: hold, which has no effect without order.
 	SuggestOrderNone bool `json:"suggest_order_none,omitempty"`
 }
 
@@ -53,7 +53,7 @@ func (s *Status) addBacklog(reported Backlog) {
 	if len(to) == 0 && len(route.Traffic) > 0 { // not every store records them
 		to = []string{route.Traffic[0].To}
 	}
-	b.SuggestOrderNone = len(b.Keys) > 0 && len(to) == 1 && scheme.Unordered(to[0]) && route.OnFailure != "hold"
+	b.SuggestOrderNone = len(b.Keys) > 0 && len(to) == 1 && scheme.Unordered(to[0])
 }
 
 func mergeEntries(all, more []BacklogEntry, combine func(x, y int64) int64) []BacklogEntry {
@@ -78,7 +78,7 @@ func (s *Status) fairnessLimits(maxAge time.Duration) (all []Finding) {
 		}
 		f := Finding{Kind: KindFairness, Route: b.Route, Title: "a large backlog delays the messages of other keys, tenants and destinations"}
 		if route := s.Route(b.Route); route != nil {
-			f.Bad = routeCheck{RouteStatus: route, now: s.At, maxAge: maxAge}.isLate()
+			f.Bad = routeCheck{RouteStatus: route, now: s.At, maxAge: maxAge}.withoutHeld().isLate()
 		}
 		f.describe(phrase.Fact("Other messages normally pass such a backlog, but it has outgrown the limit for that."), phrase.Fact("They wait behind it until it shrinks."))
 		f.advise(phrase.Say("If a destination is unavailable or slow, fix that first."),

@@ -17,27 +17,28 @@ func (r routeCheck) failed() []Finding {
 		return nil
 	}
 	f := Finding{Kind: KindFailed, Bad: true, Since: c.Oldest, Error: r.lastErrorOf(outbox.StateFailed)}
-	f.Title = messages(c.Count, c.AtLeast) + " failed"
-	var blocked, onlyThose phrase.Sentence
-	if r.failuresHold() && r.blocked().Text != "" {
-		blocked, onlyThose = r.blocked(), phrase.Fact("Only those behind a failed message wait until you act.")
+	f.Title = messages(c.Count, c.AtLeast) + " failed" + r.Held.titleEnd(c.Count)
+	f.describe(r.Held.waiting(), phrase.Fact("Failed messages are kept, but are not retried automatically."), phrase.Figure(r.Dropped.text()))
+	if r.Held.Messages > 0 {
+		f.advise(r.command("keys", "", "shows the blocked keys, and how to free a single one"))
 	}
-	f.describe(phrase.Fact("Failed messages are kept, but are not retried automatically."), blocked, onlyThose, phrase.Figure(r.Dropped.text()))
 	switch {
 	case r.Dropped != nil:
 		f.advise(r.droppedSteps(c.Count)...)
 	case f.Error == coverage.DroppedError: // the store could not count them in time
 		f.advise(phrase.Say("Their topic was removed from the route. Find out which of them still have to be sent."),
 			r.command("list", "--state failed --group", "shows which of them no route has sent"))
+	case r.Held.Keys > 0:
+		f.advise(
+			r.command("list", "--state failed", "shows the messages and their errors"),
+			r.command("retry", "", "after you have fixed the cause: a message that blocks its key is sent first, which keeps the order"),
+			r.command("release", "", "instead, if the later messages cannot wait: they overtake the failed ones, which stay failed"),
+			r.command("discard", "--state failed", "instead, if nobody needs them: they are never sent, and the later messages of their keys continue"))
 	default:
-		discards := "instead, if nobody needs them: they are never sent"
-		if r.failuresHold() {
-			discards += ", and the later messages of their keys continue"
-		}
 		f.advise(
 			r.command("list", "--state failed", "shows the messages and their errors"),
 			r.command("retry", "", "after you have fixed the cause"),
-			r.command("discard", "--state failed", discards))
+			r.command("discard", "--state failed", "instead, if nobody needs them: they are never sent"))
 	}
 	return []Finding{f}
 }

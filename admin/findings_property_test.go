@@ -58,6 +58,11 @@ var messageConditions = map[string]condition{
 	"a failed message":    parks(outbox.StateFailed),
 	"a scheduled message": parks(outbox.StateScheduled),
 	"a discarded message": parks(outbox.StateDiscarded),
+	"a held key": func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
+		park(r, outbox.StateFailed, since)
+		park(r, outbox.StateBlocked, since)
+		r.Held.Add(1, 1, 100)
+	},
 	"a due message": func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
 		park(r, outbox.StateScheduled, since).Due++
 		r.OldestDue = earlier(r.OldestDue, since)

@@ -212,19 +212,14 @@ func (r *RouteStatus) ended() (n int64) {
 	return n
 }
 
-// held returns how much of the backlog waits for a later attempt or for an operator. If some messages do, that
-// includes all blocked ones, because the counts do not say what each of them waits for.
+// held returns how much of the backlog waits for a later attempt or for an operator. If some messages are
+// retrying, that includes all blocked ones, because the counts do not say what each of them waits for.
 func (r *RouteStatus) held() int64 {
 	retrying := r.rejected() + r.parked(outbox.StateRetrying).Snoozed
-	if retrying == 0 && !r.failuresHold() {
-		return 0
+	if retrying == 0 {
+		return r.Held.Messages
 	}
 	return retrying + r.parked(outbox.StateBlocked).Count
-}
-
-// failuresHold reports whether the route has failed messages that may block their keys.
-func (r *RouteStatus) failuresHold() bool {
-	return r.OnFailure != "release" && r.parked(outbox.StateFailed).Count > 0
 }
 
 // mayHaveSent is false if each relay of the route reports that it has sent nothing since the earlier look.

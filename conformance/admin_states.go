@@ -51,6 +51,7 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 	return []storeTest[Tx]{
 		{name: "the backlog is all that is unsent", run: (*storeRig[Tx]).checkBacklog},
 		{name: "a scheduled message joins the backlog when it is due", run: (*storeRig[Tx]).checkScheduledBacklog},
+		{name: "held keys are those that a failed message blocks", run: (*storeRig[Tx]).checkHeld},
 		{name: "a retried message is queued since the retry", run: (*storeRig[Tx]).checkQueued},
 		{name: "a rejection shows among queued and snoozed messages", run: (*storeRig[Tx]).checkKindsOfRetrying},
 		{name: "waiting for a turn or an outage is no error", run: func(r *storeRig[Tx]) {
@@ -125,6 +126,43 @@ func (r *storeRig[Tx]) checkBacklog() {
 	if !few.Routes[0].BacklogAtLeast {
 		r.tb.Errorf("counting up to two: %+v", few.Routes[0])
 	}
+}
+
+func (r *storeRig[Tx]) checkHeld() {
+	heldIs := func(want admin.Held) {
+		r.tb.Helper()
+		if got := r.routeStatus("route").Held; got != want {
+			r.tb.Errorf("held %+v, want %+v", got, want)
+		}
+	}
+	r.enqueue(message("earlier", "failed without hold"))
+	lease := r.acquire(hold(false))
+	r.settle(lease, failed(r.take(lease, 1)[0]))
+	r.close(lease)
+
+	r.enqueue(message("", "no key"), message("alone", "a"))
+	r.enqueue(messages("retrying", "r1", "r2")...)
+	r.enqueue(messages("held", "h1", "h2", "h3", "h4")...)
+	lease = r.acquire(hold(true))
+	got := r.take(lease, 8)
+	r.settle(lease, failed(got[0]), retrying(got[2], time.Hour), blocked(got[3])[0])
+	heldIs(admin.Held{})
+	r.settle(lease, failed(got[1]))
+	heldIs(admin.Held{Keys: 1})
+	r.settle(lease, append([]relay.Outcome{failed(got[4])}, blocked(got[5:]...)...)...)
+	heldIs(admin.Held{Keys: 2, Messages: 3})
+
+	few, err := r.admin().Status(r.ctx, admin.StatusOptions{CountUpTo: 2})
+	r.ok("status", err)
+	if got := few.Routes[0].Held; got != (admin.Held{Keys: 2, Messages: 2, AtLeast: true}) {
+		r.tb.Errorf("counting up to two: %+v", got)
+	}
+
+	r.close(lease) // no relay has yet seen what the operator does
+	r.act(admin.Request{Action: admin.Release, Filter: admin.Filter{Key: new("held")}})
+	heldIs(admin.Held{Keys: 1})
+	r.act(admin.Request{Action: admin.Retry, Filter: admin.Filter{Key: new("alone")}})
+	heldIs(admin.Held{})
 }
 
 func (r *storeRig[Tx]) checkScheduledBacklog() {

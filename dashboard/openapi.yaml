@@ -319,6 +319,14 @@ components:
         oldest_pending_at: {type: string, format: date-time}
         oldest_due_at: {type: string, format: date-time}
         parked: {type: array, items: {$ref: "#/components/schemas/StateCount"}}
+        held:
+          type: object
+          description: "What failed messages block until an operator acts. Missing if they block no key"
+          required: [keys, messages]
+          properties:
+            keys: {type: integer, format: int64, description: "Also those for which no message waits yet"}
+            messages: {type: integer, format: int64, description: "The blocked messages of these keys"}
+            at_least: {type: boolean, description: "More messages may wait than were counted"}
         dropped:
           type: object
           description: "The failed messages whose topic was removed from the route"

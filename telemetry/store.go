@@ -68,6 +68,7 @@ var (
 	pendingMessages = describe("pending_messages", "Estimated number of pending messages: the backlog without retrying, blocked and scheduled messages.", "route")
 	backlogMessages = describe("backlog_messages", "Backlog: estimated number of unsent messages that are pending, retrying, blocked, or scheduled and due. The count per shard is capped.", "route")
 	parkedMessages  = describe("parked_messages", "Unsent messages by state: retrying, blocked, scheduled, failed, expired or discarded. The count per shard is capped.", "route", "state")
+	heldMessages    = describe("held_messages", "Messages that wait behind a failed message of their key until an operator acts. The count per shard is capped.", "route")
 	oldestParked    = describe("oldest_parked_age_seconds", "Time since the oldest message in the state was enqueued; absent if there is none.", "route", "state")
 	routePaused     = describe("route_paused", "1 if an operator paused the route.", "route")
 	routeOrphaned   = describe("route_orphaned", "1 if no relay serves the route.", "route")
@@ -82,7 +83,7 @@ var (
 )
 
 func (c *storeCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{oldestPending, pendingMessages, backlogMessages, problems, parkedMessages, oldestParked, routePaused, routeOrphaned, trouble, unrouted, storedBytes, oldestStored, waitingTimers, overdueTimer, unknownFigures, storeUp} {
+	for _, d := range []*prometheus.Desc{oldestPending, pendingMessages, backlogMessages, problems, parkedMessages, heldMessages, oldestParked, routePaused, routeOrphaned, trouble, unrouted, storedBytes, oldestStored, waitingTimers, overdueTimer, unknownFigures, storeUp} {
 		ch <- d
 	}
 }
@@ -163,6 +164,7 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 		gauge(pendingMessages, float64(r.Pending), r.Name)
 		if status.Knows(admin.FigureParked) {
 			gauge(backlogMessages, float64(r.Backlog), r.Name)
+			gauge(heldMessages, float64(r.Held.Messages), r.Name)
 		}
 		gauge(routePaused, truth(r.Paused), r.Name)
 		gauge(routeOrphaned, truth(r.Orphaned && !r.Paused), r.Name)

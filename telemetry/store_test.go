@@ -69,7 +69,7 @@ func TestUnknownFiguresAreAbsent(t *testing.T) {
 		if got["postrider_store_up"] != 1 || got["postrider_pending_messages"] != 7 || got["postrider_unknown_figures"] != float64(len(unknown)) {
 			t.Errorf("unknown %v: %v", unknown, got)
 		}
-		for _, name := range []string{"postrider_backlog_messages", "postrider_parked_messages", "postrider_oldest_pending_age_seconds", "postrider_unrouted_messages", "postrider_oldest_stored_age_seconds"} {
+		for _, name := range []string{"postrider_backlog_messages", "postrider_held_messages", "postrider_parked_messages", "postrider_oldest_pending_age_seconds", "postrider_unrouted_messages", "postrider_oldest_stored_age_seconds"} {
 			if _, there := got[name]; there != (unknown == nil) {
 				t.Errorf("unknown %v: %s is there: %v", unknown, name, there)
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
 )
 
 // BlockedKeys returns the keys that have blocked messages. It implements admin.KeyReader.
@@ -34,6 +35,18 @@ func (a *Admin) BlockedKeys(_ context.Context, q admin.KeyQuery) (admin.BlockedK
 			cmp.Compare(firsts[[2]string{x.Route, x.Key}], firsts[[2]string{y.Route, y.Key}]), cmp.Compare(x.Key, y.Key))
 	})
 	return admin.BlockedKeys{Keys: keys[:min(len(keys), q.Limit)], Total: int64(len(keys))}, nil
+}
+
+// countHeld adds the keys that failed messages block, and the messages behind them, each up to upTo.
+func (c *cursor) countHeld(held *admin.Held, upTo int) {
+	keys, messages := 0, 0
+	for key, head := range c.heads() {
+		if head.state == outbox.StateFailed {
+			keys++
+			messages += len(c.keys[key].blocked)
+		}
+	}
+	held.Add(int64(min(keys, upTo)), int64(min(messages, upTo)), upTo)
 }
 
 // heads returns, by key, the first message for which blocked ones wait.

@@ -82,6 +82,7 @@ func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.Rou
 		setIfOlder(&r.OldestPending, oldest)
 		setIfOlder(&r.OldestUnread, unread)
 		c.countParked(&r, counts, countUpTo, now)
+		c.countHeld(&r.Held, countUpTo)
 		lastErrors = append(lastErrors, c.lastErrors()...)
 	}
 	for _, state := range admin.States {

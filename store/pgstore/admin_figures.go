@@ -133,6 +133,16 @@ const (
 			FROM (SELECT changed_at FROM ` + parkedOfStateSQL + ` ORDER BY p.state DESC, p.seq DESC LIMIT $1) AS sample) AS n
 		WHERE n.last IS NOT NULL`
 
+	// heldKeysSQL counts the keys that the last $1 failed messages of each shard block, and up to $1 messages behind
+	// them. ORDER BY makes the planner look each key up in the index parked_blocked.
+	heldKeysSQL = `SELECT c.route, cardinality(held.keys), (SELECT count(*) FROM (SELECT FROM unnest(held.keys) AS k (key) CROSS JOIN LATERAL (
+				SELECT FROM {s}.parked WHERE route = c.route AND shard = c.shard AND key = k.key AND state = 'blocked' ORDER BY arrival LIMIT $1) AS behind
+			LIMIT $1) AS rows)
+		FROM {s}.cursor AS c CROSS JOIN unnest(ARRAY['failed']) AS s (state)
+		CROSS JOIN LATERAL (SELECT array_agg(DISTINCT key) FILTER (WHERE closes AND due_at IS NULL) AS keys
+			FROM (SELECT key, closes, due_at FROM ` + parkedOfStateSQL + ` ORDER BY p.state DESC, p.seq DESC LIMIT $1) AS failed) AS held
+		WHERE held.keys IS NOT NULL`
+
 	// scheduledDueSQL counts the scheduled messages among the first $1 due ones of each shard that has any.
 	scheduledDueSQL = `SELECT c.route, (SELECT count(*) FILTER (WHERE due.state = 'scheduled') FROM (
 			SELECT p.state FROM {s}.parked AS p WHERE p.route = c.route AND p.shard = c.shard AND p.due_at IS NOT NULL
@@ -174,6 +184,19 @@ func (r *statusReader) expired(row pgx.CollectableRow) error {
 		s.AddTo(c)
 	}
 	return nil
+}
+
+// held returns the function that reads a row of heldKeysSQL.
+func (r *statusReader) held(upTo int) func(pgx.CollectableRow) error {
+	return func(row pgx.CollectableRow) error {
+		var name string
+		var keys, messages int64
+		if err := row.Scan(&name, &keys, &messages); err != nil {
+			return err
+		}
+		r.route(name).Held.Add(keys, messages, upTo)
+		return nil
+	}
 }
 
 func (r *statusReader) scheduledDue(row pgx.CollectableRow) error {

@@ -54,8 +54,20 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Messages have been waiting to be sent for more than a minute, on a route that is not paused. A handler's long call within its timeout does not count, nor do the later messages of its key.
+      - alert: PostriderKeyBlocked
+        expr: |-
+          (
+            max by (namespace, database, route) (postrider_held_messages)
+            or max by (namespace, database, route) (last_over_time(postrider_held_messages[10m]))
+              and on (namespace, database, route) postrider_problems{kind="failed"}
+          ) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Failed messages block their keys. Later messages of those keys wait until you retry, release or discard the failed ones. Other keys continue.
       - alert: PostriderFailed
-        expr: max by (namespace, database, route) (postrider_problems{kind="failed",level="error"})
+        expr: |-
+          max by (namespace, database, route) (postrider_problems{kind="failed",level="error"})
+          unless on (namespace, database, route) ALERTS{alertname="PostriderKeyBlocked",alertstate="firing"}
         labels: {severity: warning}
         annotations:
           summary: Messages have failed, and are not retried automatically. They stay until you retry or discard them.

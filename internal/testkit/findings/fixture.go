@@ -51,6 +51,10 @@ func allTopics(r *admin.RouteStatus) { r.Topics, r.Shards[0].Topics = []string{"
 
 func holds(r *admin.RouteStatus) { r.OnFailure = "hold" }
 
+func held(keys, messages int64) change {
+	return func(r *admin.RouteStatus) { r.Held = admin.Held{Keys: keys, Messages: messages} }
+}
+
 func pending(n int64, age time.Duration) change {
 	return func(r *admin.RouteStatus) { r.Pending, r.OldestPending = n, ago(age) }
 }

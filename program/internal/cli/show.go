@@ -18,6 +18,7 @@ import (
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
@@ -203,7 +204,18 @@ func (o *office) printStandings(d *admin.Detail, layout admin.Layout) error {
 		}
 		t.row(display.Safe(r.Route), display.Safe(state), strconv.Itoa(r.Attempts), due, changed, display.Safe(adminview.Reason(r.Standing)))
 	}
-	return t.flush()
+	return cmp.Or(t.flush(), printLines(o.p.Stdout, o.blockerHints(d)...))
+}
+
+// blockerHints returns a command for each route on which the message is blocked.
+func (o *office) blockerHints(d *admin.Detail) (lines []string) {
+	for _, r := range d.Routes {
+		if r.State == outbox.StateBlocked {
+			keys := "keys " + cmdline.Flag("route", r.Route) + " " + cmdline.Flag("key", d.Message.Key)
+			lines = append(lines, "    "+display.Safe(o.config.Command(keys+"    # shows what it waits for, and how to free it")))
+		}
+	}
+	return lines
 }
 
 // printPayload prints the payload as text or, if it is not text, in hexadecimal.

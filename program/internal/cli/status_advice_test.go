@@ -101,7 +101,14 @@ func TestStatusCountsTheBlockedMessagesThatNeedAnOperator(t *testing.T) {
 	outcomes[len(outcomes)-3].State = outbox.StateFailed // of a key that status does not list
 	o.check(o.lease.Settle(t.Context(), outcomes))
 	o.reportOutage()
-	o.prints("status", "route shop: 2 of 12 blocked messages wait until you act on a failed message", "leave their messages alone")
+	o.prints("status", `1 message failed, and blocks its key\n +2 messages of that key will wait until you act`, "leave their messages alone")
+}
+
+func TestShowLeadsFromABlockedMessageToItsBlocker(t *testing.T) {
+	o := newServedOutbox(t, "sqs://q", threeOfAKey...)
+	o.park(relay.Outcome{State: outbox.StateFailed, Attempts: 1, Error: "refused"})
+	o.prints("show 0/2", `postrider keys --route shop --key k .*# shows what it waits for`, intervention)
+	o.prints("keys --route shop --key k", `(?s)0/1 +failed +refused.*postrider release 0/1`, "continue automatically")
 }
 
 func TestTheHeaderCountsOverdueTimers(t *testing.T) {

@@ -45,6 +45,14 @@ const (
 	scheduledDueSQL = `SELECT coalesce(sum(state = 'scheduled'), 0) FROM (
 	SELECT state FROM postrider_parked {index by_due} WHERE route = ? AND shard = ? AND due >= ` + retriedDueSQL + ` AND due <= ? ORDER BY due LIMIT ?) AS p`
 
+	// heldKeysSQL selects up to ?3 keys that failed messages block on the shard ?2 of the route ?1. heldSQL counts
+	// them, and up to ?3 messages behind them.
+	heldKeysSQL = `SELECT DISTINCT key FROM postrider_parked {sqlite}INDEXED BY postrider_parked_closing{mysql}{index by_key}{end}
+	WHERE route = ?1 AND shard = ?2 AND {closing} AND state = 'failed' AND due IS NULL LIMIT ?3`
+	heldSQL = `SELECT (SELECT count(*) FROM (` + heldKeysSQL + `) AS k), (SELECT count(*) FROM (SELECT 1 FROM (` + heldKeysSQL + `) AS k
+	{then} postrider_parked AS p {sqlite}INDEXED BY postrider_parked_blocked{mysql}{index by_key}{end}
+	WHERE p.route = ?1 AND p.shard = ?2 AND {blocked} AND p.key = k.key LIMIT ?3) AS k)`
+
 	// lastErrorSQL and firstErrorSQL return the error with the highest number, and a snooze only if there is no other.
 	lastErrorSQL   = errorsBeginSQL + lastOfStateSQL + errorsEndSQL
 	firstErrorSQL  = errorsBeginSQL + firstOfStateSQL + errorsEndSQL
@@ -75,6 +83,12 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 		}
 		s.LastAt = fromMicros(at)
 		s.AddTo(count)
+	case outbox.StateFailed:
+		var keys, messages int64
+		if err := r.tx.QueryRowContext(r.ctx, heldSQL, route, shard, r.options.CountUpTo).Scan(&keys, &messages); err != nil {
+			return err
+		}
+		r.route(route).Held.Add(keys, messages, r.options.CountUpTo)
 	case outbox.StateScheduled:
 		var due int64
 		row := r.tx.QueryRowContext(r.ctx, scheduledDueSQL, route, shard, r.status.At.UnixMicro(), r.options.CountUpTo)

@@ -33,6 +33,7 @@ func CheckPlans(t *testing.T, db *sql.DB) {
 		"blocked keys": {blockedKeysSQL, "USING COVERING INDEX postrider_parked_blocked (route=? AND shard=?", false},
 		"closed keys":  {closedKeysSQL, "USING INDEX postrider_parked_closing (route=? AND shard=?", true},
 		"let go":       {openFailedKeysSQL, "postrider_parked_closing (route=? AND shard=?", false},
+		"held":         {heldSQL, "USING COVERING INDEX postrider_parked_blocked (route=? AND shard=? AND key=?)", true},
 		"retry":        {actions[admin.Retry].change, "postrider_parked_seq (route=? AND shard=? AND seq=?)", false},
 		"release":      {actions[admin.Release].change, "postrider_parked_seq (route=? AND shard=? AND seq=?)", false},
 		"discard":      {actions[admin.Discard].change, "postrider_parked_seq (route=? AND shard=? AND seq=?)", false},

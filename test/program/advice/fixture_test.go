@@ -257,6 +257,9 @@ func (f *fixture) status() admin.Status {
 	return status
 }
 
+// later is the type of a key's second message. Its name is the key, followed by "/later".
+const later = "later"
+
 // messages returns the state of every message on every route.
 func (f *fixture) messages() states {
 	f.Helper()
@@ -264,7 +267,11 @@ func (f *fixture) messages() states {
 	f.must(err)
 	all := states{}
 	for _, m := range page.Messages {
-		all[m.Route+"/"+m.Key] = m.State
+		name := m.Route + "/" + m.Key
+		if m.Type == later {
+			name += "/" + later
+		}
+		all[name] = m.State
 	}
 	return all
 }

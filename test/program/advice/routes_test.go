@@ -88,6 +88,20 @@ func routeIncidents() []incident {
 			},
 		},
 		{
+			name: "failed, and a later message waits", problem: onShop(admin.KindFailed),
+			stage: func(f *fixture) {
+				reject(errPermanent, failed)(f)
+				f.write(outbox.Message{Topic: "orders", Key: "bad-1", Type: later})
+				f.await(states{"shop/bad-1/later": outbox.StateBlocked, bystander + "/bad-1/later": outbox.StateBlocked})
+			},
+			shows: map[string][]string{"keys --route": {"bad-1", "the order is invalid", "postrider release"}},
+			fixes: map[string]fix{
+				"retry --route":                  {before: fixCause, changes: states{"shop/bad-1": sent, "shop/bad-1/later": sent}},
+				"release --route":                {before: fixCause, changes: states{"shop/bad-1/later": sent}, raises: []problem{onShop(admin.KindFailed)}},
+				"discard --route --state failed": {before: fixCause, changes: states{"shop/bad-1": discarded, "shop/bad-1/later": sent}},
+			},
+		},
+		{
 			name: "retrying", stage: reject(errRetryable, retrying), problem: onShop(admin.KindRetrying),
 			shows: map[string][]string{"list --route --state retrying": {"bad-1", "the order is locked"}},
 		},

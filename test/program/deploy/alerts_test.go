@@ -175,6 +175,8 @@ func TestOneCauseFiresOneAlert(t *testing.T) {
 		{name: "unused route", example: "a route with topics has no relay and no backlog", alert: "PostriderOrphaned"},
 		{name: "pause", example: "a pause was forgotten", alert: "PostriderPauseForgotten"},
 		{name: "failure", example: "a message has failed", alert: "PostriderFailed"},
+		{name: "failure with followers", example: "failed messages block their keys", alert: "PostriderKeyBlocked"},
+		{name: "failure without followers", example: "messages have failed for several causes", alert: "PostriderFailed"},
 		{name: "unrouted", example: "a topic has no route", alert: "PostriderUnrouted"},
 		{name: "broken adoption", example: "adopted table: its trigger is disabled", alert: "PostriderSourceBroken",
 			relay: map[string]string{"postrider_route_source_broken": `route="outbox-2"`}},
