@@ -32,6 +32,7 @@ type keyOrder struct {
 type closedKey struct {
 	parked int       // how many
 	again  returning // those of them that come again
+	failed int64     // the number of the failed one that holds the key, or 0; see held.go
 }
 
 // turn is the part of an item that belongs to keyOrder.
@@ -70,6 +71,9 @@ func newKeyOrder(hold bool, closedKeys map[string]int) keyOrder {
 func (o *keyOrder) enter(it *item) {
 	place := it.delivery.Place
 	it.turn = turn{counted: it.key != "" && place == PlaceKept, free: place == PlaceNone}
+	if c := o.closed[it.key]; c != nil && c.failed == it.delivery.Seq { // an operator has acted
+		c.failed = 0
+	}
 }
 
 // admit lines a message up that is to be published.
@@ -157,6 +161,9 @@ func (o *keyOrder) record(it *item, out *Outcome) (closes bool) {
 	if out.State != outbox.StateBlocked {
 		c.again.addUnsent(it.delivery)
 	}
+	if out.State == outbox.StateFailed {
+		c.failed = it.delivery.Seq
+	}
 	if !it.turn.counted {
 		it.turn.counted = true
 		c.parked++
@@ -231,7 +238,7 @@ func (o *keyOrder) length(key string) (n int) {
 	return n
 }
 
-// keysWith returns the keys that have at least this length.
+// keysWith returns the keys that have at least this length, except those that a failed message holds.
 func (o *keyOrder) keysWith(length int) map[string]struct{} {
 	keys := map[string]struct{}{}
 	for _, heads := range []map[string]*item{o.heads, o.free} {
@@ -242,7 +249,7 @@ func (o *keyOrder) keysWith(length int) map[string]struct{} {
 		}
 	}
 	for key, c := range o.closed {
-		if c.parked >= length {
+		if c.parked >= length && c.failed == 0 {
 			keys[key] = struct{}{}
 		}
 	}

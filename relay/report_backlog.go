@@ -9,7 +9,7 @@ import (
 )
 
 // Backlog names the keys and tenants of a route that have the most unsent messages. It counts what one
-// relay has read of its shards, so the numbers are lower bounds.
+// relay has read of its shards, so the numbers are lower bounds. It leaves out a key that a failed message blocks.
 type Backlog struct {
 	Route string `json:"route"`
 	// Keys and Tenants have up to five entries each, the largest first.

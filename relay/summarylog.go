@@ -82,16 +82,18 @@ type failedLog struct {
 	mu    sync.Mutex
 	count int
 	first Outcome
-	shard int // shard of first
+	shard int  // shard of first
+	keyed bool // one of them has a place in its key's order
 }
 
 func (f *failedLog) add(shard int, d *Delivery, o Outcome) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.count++
+	o.Delivery = *d
+	f.keyed = f.keyed || o.Closes(true)
 	if f.count == 1 {
 		f.first, f.shard = o, shard
-		f.first.Delivery = *d
 	}
 }
 
@@ -100,8 +102,8 @@ func (f *failedLog) add(shard int, d *Delivery, o Outcome) {
 func (r *route) logFailed() {
 	f := &r.failed
 	f.mu.Lock()
-	count, shard, o := f.count, f.shard, f.first
-	f.count, f.first = 0, Outcome{}
+	count, shard, o, keyed := f.count, f.shard, f.first, f.keyed
+	f.count, f.first, f.keyed = 0, Outcome{}, false
 	f.mu.Unlock()
 	if count == 0 {
 		return
@@ -113,21 +115,26 @@ func (r *route) logFailed() {
 	d := &o.Delivery
 	r.log.Warn("messages failed and are not retried automatically; they stay in the outbox", "count", count, "shard", shard, "seq", d.Seq, "id", d.Message.ID,
 		"topic", d.Message.Topic, "attempts", o.Attempts, "error", o.Error,
-		"fix", f.summary.fix)
+		"fix", r.failedFix(keyed))
 }
 
 func (r *route) newFailedSummary() *summaryLog {
-	fix := "fix the cause, then retry or discard them"
-	if r.keyed && r.OnFailure == Hold {
-		fix = "they block the later messages of their keys (on_failure: hold); fix the cause, then retry them to keep the order, " +
-			"or release or discard them to send the later ones first"
-	}
 	return &summaryLog{
 		log:      r.log,
 		text:     "more messages failed and are not retried automatically; they stay in the outbox",
-		fix:      fix + "; to see them, run " + r.listCommand(outbox.StateFailed),
+		fix:      r.failedFix(true),
 		ownLines: failedLines,
 	}
+}
+
+// failedFix returns the advice about failed messages. keyed means that some may have a place in their key's order.
+func (r *route) failedFix(keyed bool) string {
+	fix := "fix the cause, then retry or discard them"
+	if keyed && r.keyed && r.OnFailure == Hold {
+		fix = "they block the later messages of their keys, if they have one; fix the cause, then retry them to keep the order, " +
+			"or release or discard them to send the later ones first"
+	}
+	return fix + "; to see them, run " + r.listCommand(outbox.StateFailed)
 }
 
 // listCommand returns the command that lists the route's messages of a state.

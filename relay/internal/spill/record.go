@@ -23,7 +23,8 @@ import (
 //	         ▼
 //	     Discarded
 //
-// Park, Block and End apply in every state but Deferred. An audit ends Parked and Recalled messages.
+// Park, Block and End apply in every state but Deferred. An audit ends Parked and Recalled messages, and Hold
+// ends Blocked ones.
 type State int8
 
 // The states. From Parked on, the message has a row among the store's parked messages.
@@ -143,6 +144,19 @@ func (r *Record) Block(m Message, why Reason) {
 	r.add(m, Blocked, why)
 }
 
+// Hold records that a failed message blocks its key. The messages behind it now wait for an operator, and no
+// longer for their turn or their destination. So they end, and Block records no further ones.
+func (r *Record) Hold(key string) {
+	k := r.keys[key]
+	if k == nil {
+		return
+	}
+	k.closedFor = Reason{}
+	for seq := range k.blocked {
+		r.End(seq)
+	}
+}
+
 // add replaces the entry of a message. A message without a cause gets none.
 func (r *Record) add(m Message, state State, why Reason) {
 	r.End(m.Seq)
@@ -219,6 +233,12 @@ func (r *Record) count(seq int64, e entry, delta int) {
 	if e.state.inMemory() {
 		setMember(r.inMemory, seq, delta > 0)
 	}
+	if e.state == Blocked && e.key != nil {
+		if e.key.blocked == nil {
+			e.key.blocked = map[int64]struct{}{}
+		}
+		setMember(e.key.blocked, seq, delta > 0)
+	}
 	if g.Cause.recallable() && e.state == Parked {
 		setMember(g.waiting, seq, delta > 0)
 		setMember(r.recallable, g, len(g.waiting) > 0)
@@ -255,7 +275,8 @@ func (r *Record) Owners() int { return len(r.Deferred.Lists()) + len(r.recallabl
 type parkedKey struct {
 	name      string
 	entries   int
-	closedFor Reason // of the latest message that has closed it
+	closedFor Reason             // of the latest message that has closed it
+	blocked   map[int64]struct{} // its messages in the state Blocked; may be nil
 	// retried has the messages that an operator has retried, in their order. The store blocks nothing behind
 	// them, so only the Record can keep that order while they are parked.
 	retried []position
