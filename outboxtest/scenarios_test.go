@@ -197,4 +197,9 @@ var scenarios = []scenario{
 			enqueue("a1"), {Advance: 15 * minute}, {Advance: 5 * minute}, {Advance: 10 * minute},
 		},
 	},
+	{
+		name:     "messages without a key do not block each other",
+		outcomes: map[string][]string{"_1": {"permanent"}, "_2": {"snooze"}},
+		steps:    []step{enqueue("_1"), enqueue("_2"), enqueue("_3")},
+	},
 }

@@ -119,7 +119,7 @@ func (s step) write(t *testing.T, store *memstore.Store) {
 }
 
 func (m message) fromNow() outbox.Message {
-	return outbox.Message{Topic: "steps", Key: m.Name[:1], Payload: []byte(m.Name), NotBefore: after(m.NotBefore), Expires: after(m.Expires)}
+	return outbox.Message{Topic: "steps", Key: strings.Trim(m.Name[:1], "_"), Payload: []byte(m.Name), NotBefore: after(m.NotBefore), Expires: after(m.Expires)}
 }
 
 // after returns the zero time for 0.

@@ -26,7 +26,7 @@ async function write(tx, steps, step, now) {
   for (const action of ['enqueue', 'schedule']) {
     for (const { name, ...delays } of step[action] ?? []) {
       const times = Object.entries(delays).map(([field, seconds]) => [field, new Date(now + 1000 * seconds)]);
-      await steps[action](tx, name[0], name, Object.fromEntries(times));
+      await steps[action](tx, name[0].replace('_', ''), name, Object.fromEntries(times));
     }
   }
   if (step.cancel) await steps.cancel(tx, step.cancel);

@@ -37,7 +37,7 @@ const about = `[
     "kafka: headers are pairs, in the record's order.",
     "webhook: now is the receiver's time in seconds, status its answer. A challenge has no message, but responseHeaders.",
     "helpers: what a relay without jitter does, and so each helper for tests must do. handler has options as in Python. Times are seconds from the step.",
-    "helpers: a message's payload is its name, and its key the first letter. outcomes are those of successive calls with these names; later ones are ok. A snooze is for 1200 s.",
+    "helpers: a message's payload is its name, and its key the first letter, or none after a _. outcomes are those of successive calls with these names; later ones are ok. A snooze is for 1200 s.",
     "helpers: after a step's action, all that is due is delivered. calls are sorted by key, and have each message's attempt. failed are the messages that fail for good."
   ]`
 

@@ -219,6 +219,6 @@ class LikeTheRelay(django.test.TestCase):
             for action in "enqueue", "schedule":
                 for m in step.get(action, []):
                     times = {fields[name]: now + timedelta(seconds=m[name]) for name in fields if name in m}
-                    getattr(topic, action)(tx, m["name"][0], m["name"], **times)
+                    getattr(topic, action)(tx, m["name"][0].strip("_"), m["name"], **times)
             if "cancel" in step:
                 topic.cancel(tx, step["cancel"])

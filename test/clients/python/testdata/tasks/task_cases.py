@@ -224,6 +224,7 @@ class InATestCase(TestCase):
             self.assertEqual(self.drain(), ["ab"])
         (message,) = postrider.enqueued(connection)
         self.assertEqual((message.topic, message.type, message.headers), ("tasks.bulk.mail", "store.tasks.write", {}))
+        self.assertFalse(message.key, "with a key, a failed task would block the later ones")
         want = {"task": "store.tasks.write", "queue": "mail", "args": ["a"], "kwargs": {"suffix": "b"}}
         self.assertEqual(json.loads(message.payload), want)
 
