@@ -44,7 +44,7 @@ func deleteCopy(ctx context.Context, tx pgx.Tx, m postrider.Received[ProductKey]
 
 func copyProducts(ctx context.Context, pool *pgxpool.Pool) error {
 	products := postrider.NewTopic[ProductKey]("products", postrider.TopicOptions{Type: "deleted"})
-	handlers := []postrider.Handler{products.Handle("copy", deleteCopy, postrider.HandlerOptions{OnFailure: "hold"})}
+	handlers := []postrider.Handler{products.Handle("copy", deleteCopy)}
 	for _, event := range []string{"created", "updated", "snapshot"} {
 		handlers = append(handlers, postrider.NewEvent[Product](products, event).Handle("copy", saveCopy))
 	}

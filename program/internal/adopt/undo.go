@@ -117,7 +117,7 @@ func (a *Adopter) drain(ctx context.Context, t *Table) error {
 				return err
 			}
 			if n > 0 {
-				return notYet{fmt.Errorf("the trigger is removed, but route %s still has unsent messages, so its relay must be running", record.Route)}
+				return notYet{fmt.Errorf("the trigger is removed, but route %s still has unsent messages, so its relay must be running, and no failed message may block them (see postrider status)", record.Route)}
 			}
 		}
 		if !record.CanMark || record.RelayMarks {

@@ -65,7 +65,7 @@ func (a *Audience) add(r admin.RouteStatus, settings *config.Route, otherTopic b
 	a.Routes = append(a.Routes, Route{r.Name, append([]string{}, r.Destinations...)})
 	warn := func(text string) { a.Warnings = append(a.Warnings, "route "+r.Name+" "+text) }
 	if r.OnFailure == "release" {
-		warn("lacks on_failure: hold, so a failed snapshot that you retry can overwrite a newer message")
+		warn("has on_failure: release, so a failed snapshot that you retry can overwrite a newer message")
 	}
 	if slices.ContainsFunc(r.Destinations, func(to string) bool { return strings.Contains(to, "{type}") }) {
 		warn("has {type} in its destination, so snapshots can arrive apart from live messages")

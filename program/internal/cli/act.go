@@ -56,7 +56,7 @@ func (r *retryCommand) Run(p *process, ctx context.Context) error {
 type releaseCommand struct{ actFlags }
 
 func (*releaseCommand) Help() string {
-	return `With on_failure: hold, a failed message blocks the later messages of its key. This command unblocks them. The failed message stays failed.
+	return `A failed message blocks the later messages of its key, unless the route has on_failure: release. This command unblocks them. The failed message stays failed. If you retry it later, it arrives after them.
 
 Example:
 
@@ -70,7 +70,7 @@ func (r *releaseCommand) Run(p *process, ctx context.Context) error {
 type discardCommand struct{ actFlags }
 
 func (*discardCommand) Help() string {
-	return `Cancels retrying, blocked, scheduled and failed messages, and unblocks the messages behind them, also with on_failure: hold. Those are sent before any replacement that you enqueue. With --state or message IDs, it also discards pending, expired and unrouted messages. A message in flight may still arrive.
+	return `Cancels retrying, blocked, scheduled and failed messages, and unblocks the messages behind them. Those are sent before any replacement that you enqueue. With --state or message IDs, it also discards pending, expired and unrouted messages. A message in flight may still arrive.
 
 Without --route, it discards on all routes. If a message has failed on one route and another would still send it, the command asks first. Scripts then need --route or --yes.
 

@@ -281,7 +281,7 @@ func (r *eraseResult) details(preview bool) []string {
 		lines = append(lines, "To erase only some of these topics, use --topic.")
 	}
 	if r.Counts.Unsent > 0 {
-		lines = append(lines, "Later messages of the same keys are sent without the erased ones, also with on_failure: hold.")
+		lines = append(lines, "Later messages of the same keys are sent without the erased ones, also if a failed one has blocked them.")
 	}
 	if preview && r.TimersMatched > 0 {
 		lines = append(lines, "Timers are deleted, and never fire. To keep them and the unsent messages, use --state sent.")

@@ -221,7 +221,7 @@ func TestBackfillChecksTheRoutes(t *testing.T) {
 			('rabbit', '{items,fill.rabbit}', 'amqp://rabbit.example?exchange=shop', 'hold'),
 			('apart', '{fill.apart}', 'sqs://standard', 'hold')) AS routes (route, topics, destination, on_failure)`)
 	plan := f.backfillJSON("items", "--dry-run")
-	if fmt.Sprint(plan.Routes) != "[{cache} {rabbit} {search}]" || len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0], "route cache lacks on_failure: hold") {
+	if fmt.Sprint(plan.Routes) != "[{cache} {rabbit} {search}]" || len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0], "route cache has on_failure: release") {
 		t.Errorf("the dry run says %+v", plan)
 	}
 	f.exec(`UPDATE postrider.cursor SET topics = '{items}' WHERE route = 'apart'`)
