@@ -111,7 +111,7 @@ class DrainTopics(django.test.TestCase):
 
     def test_retries_run_up_to_the_last_attempt(self):
         self.send("poison", "next")
-        mail, failures = self.topic.handle_without_tx("mail", max_attempts=2)(self.note), []
+        mail, failures = self.topic.handle_without_tx("mail", max_attempts=2, on_failure="release")(self.note), []
         self.assertRaises(Failure, drain, self.tx, mail)
         self.seen.clear()
         self.assertEqual(drain(self.tx, mail, failures=failures), 1)
@@ -120,7 +120,8 @@ class DrainTopics(django.test.TestCase):
 
     def test_a_batch_is_split_around_a_poison_message(self):
         self.send("a", "poison", "b")
-        stats = self.topic.handle_batch("stats", max_attempts=1)(lambda tx, ms: list(map(self.note, ms)))
+        declare = self.topic.handle_batch("stats", max_attempts=1, on_failure="release")
+        stats = declare(lambda tx, ms: list(map(self.note, ms)))
         failures = []
         self.assertEqual((drain(self.tx, stats, failures=failures), len(failures)), (2, 1))
         self.assertEqual(self.names(), ["a", "poison", "a", "poison", "b"])

@@ -53,7 +53,7 @@ func workAllKinds(ctx context.Context, pool *pgxpool.Pool) error {
 	return postrider.Work(ctx, pool, postrider.Options{},
 		Orders.Handle("billing", bill),
 		Refunds.Handle("billing", refund),
-		Orders.HandleWithoutTx("mail", mail, postrider.HandlerOptions{MaxAttempts: 5}),
+		Orders.HandleWithoutTx("mail", mail, postrider.HandlerOptions{MaxAttempts: 5, OnFailure: "release"}),
 		Orders.HandleBatch("stats", count, postrider.HandlerOptions{BatchSize: 500, Order: "none"}),
 	)
 }
