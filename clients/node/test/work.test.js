@@ -146,6 +146,7 @@ test('each way to fail rolls back, and only some spend the single attempt', asyn
   await transaction(pool, (tx) => enqueue(tx, { id: ids.at(-1), topic: 'ways', key: 'k', payload: 'duplicate' }));
   await send('ways', 'last');
   await start(t, 'ways', {
+    route: { retry: { max_attempts: 1 }, on_failure: 'release' },
     transaction: (run) => transaction(pool, run).catch(() => {}), // must not look like success
     async handler(tx, m) {
       await effect(tx, m);

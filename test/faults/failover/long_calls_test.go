@@ -17,7 +17,8 @@ type callScene struct {
 // newCallScene has a lease that outlasts the failover on a busy machine, too.
 func newCallScene(t *testing.T, lagging bool) *callScene {
 	s := &callScene{pair: newPair(t, round{Lagging: lagging, Way: proxy, OneShard: true}, nil), hook: longcalls.New(t)}
-	s.relay = relay(t, &receiver{to: s.hook.URL}, append(s.flags, "--lease", "1m")...)
+	args := append([]string{"relay", "--http", "off", "--lease", "1m", s.hook.Route("default")}, s.flags...)
+	s.relay = programs.Start(t, programs.Environment(t), programs.Postrider, args...)
 	s.old.write("first.1")
 	s.old.await(noneUnsent)
 	return s

@@ -97,7 +97,7 @@ func TestFailoverDuringLongCalls(t *testing.T) {
 				login := s.replica.login.Clone()
 				login.DBName = s.old.login.DBName
 				s.next, s.gate = connect(t, login), dbgate.New(t, mysqltest.URL(s.old.login))
-				s.relay = programs.Start(t, programs.Environment(t), programs.Postrider, "relay", "--http", "off", "--lease", "1m", "--to", s.hook.URL, "--db", s.gate.URL)
+				s.relay = programs.Start(t, programs.Environment(t), programs.Postrider, "relay", "--http", "off", "--lease", "1m", s.hook.Route("default"), "--db", s.gate.URL)
 				test(s)
 			})
 		}

@@ -134,7 +134,7 @@ func (p *post) asAnApplication(app *pgxpool.Pool) {
 		if err := w.LockKeys(ctx, tx, "a", odd); err != nil {
 			return err
 		}
-		if err := w.Enqueue(ctx, tx, outbox.Message{Topic: "nowhere", Key: odd, Payload: []byte("{}")},
+		if err := w.Enqueue(ctx, tx, outbox.Message{Topic: "nowhere", Key: odd + "!", Payload: []byte("{}")},
 			outbox.Message{Topic: p.queue, Key: odd, Payload: []byte(`{"by":"Writer"}`), Headers: map[string]string{"h": odd}, NotBefore: due}); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -82,6 +83,17 @@ func New(t *testing.T) *Webhook {
 	})
 	w.URL = server.URL + "/hook#allow=127.0.0.1&timeout=10m&secret_file=" + key
 	return w
+}
+
+// Route returns a relay's flag for a route to the webhook, on which a key continues after a refused message.
+func (w *Webhook) Route(name string) string {
+	w.t.Helper()
+	path := filepath.Join(w.t.TempDir(), "postrider.yaml")
+	settings := fmt.Appendf(nil, "routes: [{name: %s, topics: ['**'], on_failure: release, to: %q}]", name, w.URL)
+	if err := os.WriteFile(path, settings, 0o600); err != nil {
+		w.t.Fatal(err)
+	}
+	return "--config=" + path
 }
 
 func (w *Webhook) serve(response http.ResponseWriter, request *http.Request) {

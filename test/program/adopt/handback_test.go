@@ -48,7 +48,7 @@ func (r *rig) expect(sql, want string) {
 func (r *rig) startCalls(names ...string) (*programs.Process, *longcalls.Webhook) {
 	hook := longcalls.New(r.T)
 	hook.Hold(names...)
-	p := programs.Start(r, r.env, programs.Postrider, "relay", "--route", "outbox", "--lease", "1m", "--to", hook.URL)
+	p := programs.Start(r, r.env, programs.Postrider, "relay", "--lease", "1m", hook.Route("outbox"))
 	r.insert(names...)
 	hook.AwaitStart(names...)
 	return p, hook

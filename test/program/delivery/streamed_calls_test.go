@@ -21,7 +21,7 @@ func TestDiscardsDuringLongCallsOfAStreamingRelay(t *testing.T) {
 	t.Parallel()
 	d, hook := deployment.New(t, pgtest.Server(t).URL("postgres")), longcalls.New(t)
 	d.Run(0, "migrate up --shards 1")
-	relay := d.Start("--source wal --lease 1m --to " + hook.URL)
+	relay := d.Start("--source wal --lease 1m " + hook.Route("default"))
 	metrics := "http://" + relay.Said(" http=") + "/metrics"
 	discard := func(name string, meanwhile func()) { longcalls.Discard(t, programs.Postrider, d.URL, name, meanwhile) }
 	start := func(keys ...string) {

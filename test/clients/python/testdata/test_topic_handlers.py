@@ -276,7 +276,7 @@ class Calls(unittest.TestCase):
     def test_a_query_that_hangs_in_its_thread_does_not_keep_an_async_call_running(self):
         topic, second_has_run = new_topic(), threading.Event()
 
-        @topic.handle(topic.name, concurrency=1, max_attempts=1, timeout=0.2)
+        @topic.handle(topic.name, concurrency=1, max_attempts=1, timeout=0.2, on_failure="release")
         async def handler(tx, message):
             if message.data.name == "hang":
                 await sync_to_async(second_has_run.wait)(int(os.environ["PATIENCE_SECONDS"]))
