@@ -8,10 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/deadconn"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -47,8 +44,7 @@ func (p *publisher) call(ctx context.Context, m outbox.Message, batch *contract.
 	if callOf(ctx) != nil { // another handler calls this one, so the relay's call has started
 		ctx = contract.WithStartCheck(ctx, func() error { return nil })
 	}
-	watch := p.newWatch(m.ID)
-	ctx = deadconn.WithWatch(context.WithValue(contract.WithHandler(ctx), callKey{}, c), watch)
+	ctx = context.WithValue(contract.WithHandler(ctx), callKey{}, c)
 	returned := make(chan error, 1)
 	go func() {
 		err := errGoexit
@@ -57,24 +53,15 @@ func (p *publisher) call(ctx context.Context, m outbox.Message, batch *contract.
 	}()
 	select {
 	case err := <-returned:
-		return watch.Explain(err)
+		return err
 	case err := <-c.abandoned:
 		p.abandoned.Add(1)
 		go func() {
 			<-returned
 			p.abandoned.Add(-1)
 		}()
-		return watch.Explain(err)
+		return err
 	}
-}
-
-// newWatch returns nil without a relay. id is the message, or the first of a batch.
-func (p *publisher) newWatch(id uuid.UUID) *deadconn.Watch {
-	route := p.route.Load()
-	if route == nil {
-		return nil
-	}
-	return deadconn.NewWatch(p.inbox.Name, []uuid.UUID{id}, route.Lease, route.Log)
 }
 
 // beginWait notes that the call waits for its connection and inbox record, and pauses its timeouts.
@@ -115,6 +102,7 @@ func (c *call) supervise(ctx context.Context, t *contract.Transaction, effect fu
 	if t.Abandon == nil {
 		return effect()
 	}
+	c.progress.SetTransaction()
 	returned, verdict := make(chan struct{}), make(chan error, 1)
 	stop := context.AfterFunc(ctx, func() { verdict <- c.abandonUnless(ctx, t, returned) })
 	defer func() { // also after a panic, because the store must not use the connection during Abandon

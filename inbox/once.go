@@ -150,6 +150,9 @@ func (o *once[Tx]) transact(ctx context.Context, t *contract.Transaction, m outb
 		if err != nil || !first {
 			return err
 		}
+		if t.Claimed != nil {
+			t.Claimed()
+		}
 		endWait()
 		if c != nil && ctx.Err() != nil { // it ended during the wait
 			return context.Cause(ctx)

@@ -192,7 +192,9 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message, batch *contra
 			err = outbox.Retryable(err)
 		}
 	}
-	if batch != nil && len(batch.IDs) > 1 {
+	if errors.Is(err, contract.ErrSilent) {
+		contract.WarnOfSilence(p.log())
+	} else if batch != nil && len(batch.IDs) > 1 {
 		p.logBatchError(ctx, len(batch.IDs), err)
 	} else {
 		p.logError(ctx, m.ID, err)

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/deadconn"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -125,7 +124,6 @@ func (t *pausableTimeout) Deadline() (time.Time, bool) {
 }
 
 func (t *pausableTimeout) expire() {
-	deadconn.WatchOf(t.parent).Check()
 	t.mu.Lock()
 	cause := t.cause
 	if t.paused {

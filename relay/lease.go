@@ -123,6 +123,8 @@ type Lease interface {
 	// RenewCalls moves the due time of the leased rows one lease ahead. It leaves a due row alone, because the holder
 	// may have read it. It returns the numbers of the rows that are blocked, or leased and not discarded.
 	RenewCalls(ctx context.Context, marker string, seqs []int64) (held []int64, err error)
+	// ServerChanged reports whether the database has failed over or restarted since the lease was granted. It works after Close.
+	ServerChanged(ctx context.Context) (bool, error)
 	// EndCalls records a success in any row, and another outcome only in a leased one. It removes no row and opens no
 	// key, because the holder counts them. The holder receives a success as StateSent, and a failure that must not
 	// block its key as released. Without a success, a discarded message stays discarded. Its lease then ends, unless

@@ -76,7 +76,6 @@ const (
 type HandlerRoute struct {
 	Name        string
 	Concurrency int
-	Lease       time.Duration
 	Log         *slog.Logger // names the route
 }
 
@@ -105,6 +104,20 @@ func HasReservation(ctx context.Context) bool { return ctx.Value(reservationKey{
 
 // ErrRecordHeld is what a store's Record wraps if it does not wait for another transaction; see WithNoWait.
 var ErrRecordHeld = errors.New("another transaction holds its inbox record")
+
+// ClaimTimeout is how long a connection may take for what precedes a handler: its pool's ping, BEGIN and the inbox
+// record. On PostgreSQL, the record waits only 250 ms for another transaction. The packages for Node.js and Python
+// have the same value.
+const ClaimTimeout = 10 * time.Second
+
+// ErrSilent is the error of a call whose connection has exceeded ClaimTimeout.
+var ErrSilent = errors.New("the handler's database connection stopped answering")
+
+// WarnOfSilence logs an ErrSilent. log names the route.
+func WarnOfSilence(log *slog.Logger) {
+	log.Warn("a database connection of a handler has stopped answering, so it is replaced; this spends no attempt",
+		"fix", "if this repeats, check the proxy, pooler or firewall between the application and the database")
+}
 
 // ErrUnstarted is the result of a call that the publisher gives back; see Inbox.ExtraCalls and CheckStart. The call
 // counts as not made.
@@ -186,9 +199,10 @@ func AttemptOf(ctx context.Context, index int) Attempt {
 // Progress is what a handler's publisher tells the relay about a running call. The relay uses it to
 // report handlers that make no progress. It is safe for concurrent use, and a nil Progress ignores all reports.
 type Progress struct {
-	waiting   atomic.Bool
-	deadline  atomic.Pointer[time.Time]
-	onAbandon atomic.Pointer[func()]
+	waiting        atomic.Bool
+	hasTransaction atomic.Bool
+	deadline       atomic.Pointer[time.Time]
+	onAbandon      atomic.Pointer[func()]
 }
 
 // SetWaiting says whether the call waits for a database connection, so that its handler has not begun.
@@ -200,6 +214,16 @@ func (p *Progress) SetWaiting(waiting bool) {
 
 // Waiting returns the last value of SetWaiting.
 func (p *Progress) Waiting() bool { return p != nil && p.waiting.Load() }
+
+// SetTransaction says that the call has a database transaction, which no failover survives.
+func (p *Progress) SetTransaction() {
+	if p != nil {
+		p.hasTransaction.Store(true)
+	}
+}
+
+// HasTransaction reports whether SetTransaction was called.
+func (p *Progress) HasTransaction() bool { return p != nil && p.hasTransaction.Load() }
 
 // SetDeadline says when the handler's timeout ends. Until then, a long call is healthy.
 func (p *Progress) SetDeadline(deadline time.Time) {

@@ -21,6 +21,8 @@ type Transaction struct {
 	// InRelay says that a relay runs the handler. Record then does not wait, and Abandon may be called.
 	InRelay bool
 
+	// Claimed, if the store sets it, is called once Record has found a new message. It ends the ClaimTimeout.
+	Claimed func()
 	// Abandon ends the transaction and its running statement while the handler may still use them. It
 	// reports whether the pool can replace the connection before the handler returns. The store sets it
 	// before the handler begins. It is called at most once, and InTx's function then fails after it has returned.

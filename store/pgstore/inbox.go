@@ -86,7 +86,7 @@ func (i Inbox) InTx(ctx context.Context, fn func(pgx.Tx) error) error {
 	}
 	var err error
 	if pool, isPool := i.DB.(*pgxpool.Pool); isPool && contract.IsNoWait(ctx) {
-		err = watchPool(ctx, pool, i.Schema).runBrief(ctx, work)
+		err = runBrief(ctx, pool, work)
 	} else {
 		err = pgx.BeginFunc(ctx, i.DB, work)
 	}
@@ -205,9 +205,12 @@ func (i SQLInbox) PoolLimit() (pool any, connections, handlers int) {
 func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	var ended endedTx
 	done := false
-	connect, stopWatching := i.watchedConnect(ctx)
-	defer stopWatching()
-	handler := sqltx.Handler{DB: i.DB, Connect: connect, Who: "pgstore: inbox", Interrupter: pgxInterrupter, DisableCancel: pgxDisableCancel}
+	handler := sqltx.Handler{DB: i.DB, Who: "pgstore: inbox", Interrupter: pgxInterrupter, DisableCancel: pgxDisableCancel}
+	var deadline claimDeadline
+	message := contract.TransactionOf(ctx)
+	if pool := poolBehind(message); pool != nil {
+		handler.Connect, handler.Ended, message.Claimed = i.connectWithin(&deadline, pool), deadline.stop, deadline.stop
+	}
 	rollbackErr, err := handler.Run(ctx, timed(&ended.took, func(tx *sql.Tx) error {
 		err := fn(tx)
 		done = err == nil
@@ -216,7 +219,10 @@ func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	if sqlState(rollbackErr) != "" { // the server says why it has ended the session
 		err = fmt.Errorf("%w; the handler returned: %w", rollbackErr, err)
 	}
-	ended.err, ended.broke = err, rollbackErr != nil || (done && isBroken(err))
+	if err != nil && (deadline.expired.Load() || ctx.Err() != nil) {
+		deadline.endLeftSession(i.Schema, message)
+	}
+	ended.err, ended.broke = deadline.explain(err), rollbackErr != nil || (done && isBroken(err))
 	return ended.classify(ctx, func(ctx context.Context, statement string, args ...any) pgx.Row {
 		return i.DB.QueryRowContext(ctx, statement, args...)
 	})

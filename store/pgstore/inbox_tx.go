@@ -24,11 +24,12 @@ var errUnfinished = errors.New("the handler returned while a query of its transa
 // handlerTx is the transaction that a handler gets. It defers a Commit, because the handler may fail after it.
 type handlerTx struct {
 	pgx.Tx
+	schema     Schema
 	message    *contract.Transaction
 	db         pgtx.DB       // has begun it
 	pooled     *pgxpool.Conn // nil unless the inbox has acquired the connection itself
 	record     *recordResult // not nil if the record was sent with BEGIN, until Record has taken it
-	unguard    func()        // not nil while a watch guards the connection
+	deadline   claimDeadline
 	rolledBack bool
 	severed    bool
 }
@@ -62,8 +63,9 @@ const (
 
 // runHandler is InTx for the transaction of a message. broke says that it has lost its connection.
 func (i Inbox) runHandler(ctx context.Context, message *contract.Transaction, fn func(pgx.Tx) error) (broke bool, err error) {
-	tx := &handlerTx{message: message, db: i.DB}
+	tx := &handlerTx{schema: i.Schema, message: message, db: i.DB}
 	defer tx.release(ctx)
+	defer func() { err = tx.deadline.explain(err) }()
 	if err := i.begin(ctx, tx); err != nil {
 		return false, err
 	}
@@ -105,22 +107,22 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 		tx.Tx, err = i.DB.Begin(ctx)
 		return err
 	}
-	watched := watchPool(ctx, pool, i.Schema)
-	if tx.pooled, err = acquire(ctx, watched, pool.Acquire); err != nil {
+	message := tx.message
+	if message.InRelay {
+		tx.pooled, err = acquire(ctx, pool, pool.Acquire)
+	} else {
+		tx.pooled, err = pool.Acquire(ctx)
+	}
+	if err != nil {
 		return err
 	}
-	conn, message := tx.pooled.Conn(), tx.message
+	conn := tx.pooled.Conn()
 	tx.db = conn
 	store, ok := message.Store.(Inbox)
 	isSureToLock := ok && store == i && message.InRelay
-	if isSureToLock { // the lock of the record identifies the session
-		calls := tx.guard(watched)
-		defer calls.enter().leave()
-		defer func() {
-			if tx.Tx != nil {
-				tx.Tx = awaitedTx{tx.Tx, calls}
-			}
-		}()
+	if isSureToLock {
+		tx.deadline.start(pool, conn.PgConn())
+		message.Claimed = tx.deadline.stop
 	}
 	if !isSureToLock || message.Batch != nil {
 		tx.Tx, err = conn.Begin(ctx)
@@ -142,24 +144,11 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 	return explainNoInbox(i.Schema, err)
 }
 
-// guard has the connection watched until tx.unguard is called. It waits for the server while one of calls runs.
-func (tx *handlerTx) guard(pool watchedPool) (calls *driverCalls) {
-	calls = new(driverCalls)
-	conn := tx.pooled.Conn().PgConn()
-	stop := pool.guard(conn, calls.state)
-	tx.unguard = func() {
-		stop()
-		if !tx.severed {
-			pool.endIfLeftBehind(conn)
-		}
-	}
-	return calls
-}
-
 // sever ends the transaction from another goroutine. It reports whether the pool can replace the connection.
 func (tx *handlerTx) sever(conn *pgx.Conn) (freed bool) {
 	tx.severed = true
 	severConn(conn.PgConn())
+	tx.deadline.endLeftSession(tx.schema, tx.message)
 	if tx.pooled == nil {
 		return false
 	}
@@ -173,8 +162,9 @@ func (tx *handlerTx) release(ctx context.Context) {
 	if tx.Tx != nil && !isHijacked {
 		_ = tx.Tx.Rollback(ctx) // if it fails, pgx closes the connection
 	}
-	if tx.unguard != nil {
-		tx.unguard()
+	tx.deadline.stop()
+	if tx.pooled != nil && !isHijacked && tx.pooled.Conn().IsClosed() {
+		tx.deadline.endLeftSession(tx.schema, tx.message)
 	}
 	if tx.pooled != nil && !isHijacked {
 		tx.pooled.Release()

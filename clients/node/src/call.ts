@@ -1,7 +1,7 @@
 // One delivery of the relay, from `deliver` to `result`. See "Progress" in clients/PROTOCOL.md.
 
+import { Deadline } from './deadline.js';
 import { unstarted } from './outcomes.js';
-import type { Checkout } from './silence.js';
 
 export interface Prefetched {
   /** The call starts only while its handler has fewer than this many others. */
@@ -23,8 +23,8 @@ export class Call {
   onAbandon?: (terminated: boolean) => void;
   /** Why the call was cancelled. */
   cancelled?: Error;
-  /** The connection of its transaction, if the driver shows it. */
-  checkout?: Checkout;
+  /** Runs until the inbox record is written, and again once the call is cancelled. */
+  readonly deadline = new Deadline();
   /** The name of its inbox records, as the relay tells it. After a rename, it is not the handler's name. */
   inbox?: string;
   /** Set if the relay has sent the call ahead of its turn. See "Prefetch" in clients/PROTOCOL.md. */
@@ -54,26 +54,11 @@ export class Call {
     this.onBegin?.();
   }
 
-  get awaitsDatabase(): boolean {
-    return this.checkout?.isAwaited(this.begunAt !== undefined) ?? false;
-  }
-
-  /** The answer to a probe. See "Dead connections" in clients/PROTOCOL.md. */
-  probe(): { awaited: boolean; own_code?: true } {
-    if (!this.awaitsDatabase) return { awaited: false };
-    return this.checkout?.isStreaming ? { awaited: false, own_code: true } : { awaited: true };
-  }
-
-  /** Gives up a connection that does not answer, and the idle ones of its pool. */
-  drop(): void {
-    if (!this.awaitsDatabase) return;
-    this.checkout?.discardIdle();
-    this.checkout?.drop();
-  }
-
   cancel(reason: Error): void {
     if (this.cancelled) return;
     this.cancelled = reason;
+    this.deadline.dropIfRunning();
+    this.deadline.start(); // for its COMMIT or ROLLBACK
     this.onCancel?.(reason);
     this.onAnswer?.(false);
     this.controller?.abort(reason);

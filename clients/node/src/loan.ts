@@ -10,7 +10,7 @@ export interface Connection {
   release(): void;
   end(): Promise<void>;
   destroy?(): void; // mysql2
-  connection?: { stream?: { destroy(): void } }; // pg, mysql2/promise
+  connection?: { stream?: { destroy(error?: Error): void } }; // pg, mysql2/promise
   stream?: { destroy(): void }; // mysql2
 }
 
@@ -47,6 +47,8 @@ export class Loan {
   readonly tx: unknown;
   /** Refuses COMMIT and `release` through `tx`. */
   guarded = false;
+  /** Another transaction may have the connection. */
+  isReleased = false;
   /** In the state `orphaned`, the borrower has returned, but some of its code is still running. */
   private state: 'open' | 'orphaned' | 'ended' = 'open';
   /** Rejects each unfinished query. */
@@ -106,12 +108,14 @@ export class Loan {
   }
 
   release(): void {
+    this.isReleased = true;
     this.connection.off('error', ignore);
     this.connection.release();
   }
 
   /** Lends the connection to the next transaction, instead of releasing it. */
   renew(): Loan {
+    this.isReleased = true;
     this.connection.off('error', ignore);
     return new Loan(this.pool, this.connection);
   }

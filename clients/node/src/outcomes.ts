@@ -5,7 +5,7 @@ import { refuse } from './message.js';
 
 /** The outcome of a delivery. clients/PROTOCOL.md defines the values. */
 export interface Result {
-  outcome: 'ok' | 'error' | 'permanent' | 'snooze' | 'unavailable' | 'disconnected' | 'held' | 'unstarted';
+  outcome: 'ok' | 'error' | 'permanent' | 'snooze' | 'unavailable' | 'silent' | 'disconnected' | 'held' | 'unstarted';
   error?: string;
   delay_ms?: number;
   /** The ids that the inbox has although their handler has not finished. */

@@ -78,7 +78,7 @@ describe('batches', () => {
         }
       };
       const routes = ['handle', 'handleBatch'].map((kind) => [kind, `${hasty.name}-${kind.toLowerCase()}`]);
-      const handlers = routes.map(([kind, route]) => hasty[kind](route, forgetful(route), { maxAttempts: 1 }));
+      const handlers = routes.map(([kind, route]) => hasty[kind](route, forgetful(route), { maxAttempts: 1, onFailure: 'release' }));
       handlers.push(next.handleWithoutTx(next.name, ({ data }) => followed.push(data)));
       await transaction(pool, async (tx) => {
         for (const n of [-1, 1]) await hasty.enqueue(tx, 'k', n);

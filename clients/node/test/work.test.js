@@ -23,7 +23,7 @@ const listed = (name, state, ...texts) => until(async () => {
   for (const text of texts) assert.match(messages, text);
 });
 const optionsOf = (name, more) => ({
-  name, topics: [name], databaseUrl, transaction: (run) => transaction(pool, run), handler: effect, log() {}, route: { retry: { max_attempts: 1 } }, ...more,
+  name, topics: [name], databaseUrl, transaction: (run) => transaction(pool, run), handler: effect, log() {}, route: { retry: { max_attempts: 1 }, on_failure: 'release' }, ...more,
 });
 
 async function start(t, name, more) {
@@ -146,7 +146,6 @@ test('each way to fail rolls back, and only some spend the single attempt', asyn
   await transaction(pool, (tx) => enqueue(tx, { id: ids.at(-1), topic: 'ways', key: 'k', payload: 'duplicate' }));
   await send('ways', 'last');
   await start(t, 'ways', {
-    route: { retry: { max_attempts: 1 }, on_failure: 'release' },
     transaction: (run) => transaction(pool, run).catch(() => {}), // must not look like success
     async handler(tx, m) {
       await effect(tx, m);

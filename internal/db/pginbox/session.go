@@ -9,75 +9,40 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// A commit keeps the lock, and is active, until it has ended. state is null for a role that may not see
-// the session, which then counts as working (PostgreSQL documentation, "Viewing Statistics").
+// A commit keeps the lock, and is active, until it has ended. The statement waits up to a second for the session's end.
+const endIdleSQL = `SELECT pg_catalog.pg_terminate_backend(pid, 1000)
+	FROM pg_catalog.pg_locks AS l JOIN pg_catalog.pg_stat_activity AS a USING (pid)
+	WHERE l.granted AND l.locktype = 'advisory' AND a.datname = pg_catalog.current_database()
+		AND (l.classid::bigint << 32 | l.objid::bigint) IN (SELECT pg_catalog.hashtextextended(name, 0) FROM pg_catalog.unnest($1::text[]) AS name)
+		AND a.state LIKE 'idle%'
+		AND pg_catalog.clock_timestamp() - a.xact_start BETWEEN $2::bigint * interval '1 millisecond' AND $3::bigint * interval '1 millisecond'`
+
 const (
-	sessionSQL = ` FROM pg_catalog.pg_locks AS l JOIN pg_catalog.pg_stat_activity AS a USING (pid)
-		WHERE l.granted AND l.locktype = 'advisory' AND a.datname = pg_catalog.current_database()
-			AND (l.classid::bigint << 32 | l.objid::bigint) IN (SELECT pg_catalog.hashtextextended(name, 0) FROM pg_catalog.unnest($1::text[]) AS name)`
-	isIdleSQL = `(a.state LIKE 'idle%' AND a.state_change <= pg_catalog.clock_timestamp() - $2::bigint * interval '1 millisecond')`
-
-	// While a migration or VACUUM FULL holds the inbox, a session waits before it has the lock of its record.
-	inboxIsLockedSQL = `EXISTS (SELECT FROM pg_catalog.pg_locks
-		JOIN pg_catalog.pg_database AS d ON d.oid = database AND datname = pg_catalog.current_database()
-		JOIN pg_catalog.pg_class AS c ON c.oid = relation AND pg_catalog.starts_with(relname, 'inbox')
-		JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace AND nspname = $3::text::name
-		WHERE locktype = 'relation' AND NOT granted)`
-
-	// A standby does not show the primary's sessions.
-	isWorkingSQL = `SELECT count(*) > 0, CASE WHEN count(*) > 0 THEN bool_or(` + isIdleSQL + ` IS NOT TRUE)
-		ELSE pg_catalog.pg_is_in_recovery() OR ` + inboxIsLockedSQL + ` END` + sessionSQL
-	// It waits up to a second for the session's end.
-	endIdleSQL = `SELECT pg_catalog.pg_terminate_backend(pid, 1000)` + sessionSQL + ` AND ` + isIdleSQL + `
-		AND a.xact_start >= pg_catalog.clock_timestamp() - $3::bigint * interval '1 millisecond'`
+	// slack allows for the time that the statement takes to reach the server, and for the drift of its clock.
+	slack = 250 * time.Millisecond
+	// endTimeout limits EndLeftSession, because the server may be unavailable.
+	endTimeout = 2 * time.Second
 )
 
-// connections limits the extra connections of this process, because many calls can be slow at once.
+// connections limits the extra connections of this process, because many calls can fail at once.
 var connections = make(chan struct{}, 4)
 
-// transit allows for the time that a question takes to reach the server.
-const transit = 250 * time.Millisecond
-
-// SessionFinder implements deadconn.Sessions. Each question takes a new connection with the settings of Pool, because
-// the pool's own may be dead or in use.
-type SessionFinder struct {
-	Pool   *pgxpool.Pool
-	Schema string
-	// MayBeElsewhere, if not nil, reports whether the call may be running its handler in another database.
-	// Without a session, it then counts as working unless this database has records of its consumer.
-	MayBeElsewhere func() bool
-}
-
-// IsWorking implements deadconn.Sessions.
-func (f SessionFinder) IsWorking(ctx context.Context, consumer string, ids []uuid.UUID, within time.Duration) (working bool, err error) {
-	err = f.connected(ctx, func(conn *pgx.Conn) error {
-		var exists bool
-		err := conn.QueryRow(ctx, isWorkingSQL, f.locks(consumer, ids), within.Milliseconds(), f.Schema).Scan(&exists, &working)
-		if err != nil || exists || working || f.MayBeElsewhere == nil || !f.MayBeElsewhere() {
-			return err
-		}
-		inbox := pgx.Identifier{f.Schema, "inbox"}.Sanitize()
-		return conn.QueryRow(ctx, `SELECT NOT EXISTS (SELECT FROM `+inbox+` WHERE consumer = $1::text)`, consumer).Scan(&working)
-	})
-	return working, err
-}
-
-// EndIdle implements deadconn.Sessions.
-func (f SessionFinder) EndIdle(ctx context.Context, consumer string, ids []uuid.UUID, idle time.Duration, notBefore time.Time) error {
-	return f.connected(ctx, func(conn *pgx.Conn) error {
-		maxAge := time.Since(notBefore) + transit
-		_, err := conn.Exec(ctx, endIdleSQL, f.locks(consumer, ids), idle.Milliseconds(), maxAge.Milliseconds())
+// EndLeftSession ends an idle session that holds the record of one of ids, because a stalled proxy may keep it open after
+// its call has closed the connection. It spares a transaction that did not begin between from and to: that is another worker's.
+// It opens a connection with the settings of pool, because the pool's own may be dead or in use.
+func EndLeftSession(pool *pgxpool.Pool, schema, consumer string, ids []uuid.UUID, from, to time.Time) {
+	locks := make([]string, len(ids)) // a batch locks the first message that its handler does not skip
+	for i, id := range ids {
+		locks[i] = LockName(schema, consumer, id)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), endTimeout)
+	defer cancel()
+	// If this fails, the next delivery finds the record held, and says what to do.
+	_ = connected(ctx, pool, func(conn *pgx.Conn) error {
+		minAge, maxAge := time.Since(to)-slack, time.Since(from)+slack
+		_, err := conn.Exec(ctx, endIdleSQL, locks, minAge.Milliseconds(), maxAge.Milliseconds())
 		return err
 	})
-}
-
-// locks returns a name for each message, because a batch locks the first one that its handler does not skip.
-func (f SessionFinder) locks(consumer string, ids []uuid.UUID) []string {
-	names := make([]string, len(ids))
-	for i, id := range ids {
-		names[i] = LockName(f.Schema, consumer, id)
-	}
-	return names
 }
 
 // LockName returns the text whose hash is the key of a record's lock.
@@ -86,14 +51,14 @@ func LockName(schema, consumer string, id uuid.UUID) string {
 }
 
 // connected runs ask with a new connection.
-func (f SessionFinder) connected(ctx context.Context, ask func(*pgx.Conn) error) error {
+func connected(ctx context.Context, pool *pgxpool.Pool, ask func(*pgx.Conn) error) error {
 	select {
 	case connections <- struct{}{}:
 		defer func() { <-connections }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	config := f.Pool.Config()
+	config := pool.Config()
 	config.ConnConfig.Tracer = nil
 	config.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec // one round trip, which works behind a pooler
 	if config.BeforeConnect != nil {

@@ -12,13 +12,6 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-func newFinder(t *testing.T) pginbox.SessionFinder {
-	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
-	check(t, err)
-	t.Cleanup(pool.Close)
-	return pginbox.SessionFinder{Pool: pool, Schema: "postrider"}
-}
-
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -26,73 +19,29 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func expectWorking(t *testing.T, f pginbox.SessionFinder, ids []uuid.UUID, within time.Duration, want bool) {
-	t.Helper()
-	got, err := f.IsWorking(t.Context(), "billing", ids, within)
-	check(t, err)
-	if got != want {
-		t.Errorf("IsWorking within %v is %t, want %t", within, got, want)
-	}
-}
-
 func TestOnlyAnIdleSessionOfTheCallIsEnded(t *testing.T) {
-	ctx, f := t.Context(), newFinder(t)
-	began := time.Now()
+	ctx := t.Context()
+	pool, err := pgxpool.New(ctx, pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
+	check(t, err)
+	defer pool.Close()
 	skipped, locked := uuid.New(), uuid.New()
-	ids := []uuid.UUID{skipped, locked}
-	tx, err := f.Pool.Begin(ctx)
+	now := time.Now()
+	endIfBegun := func(from, to time.Duration) {
+		pginbox.EndLeftSession(pool, "postrider", "billing", []uuid.UUID{skipped, locked}, now.Add(from), now.Add(to))
+	}
+	tx, err := pool.Begin(ctx)
 	check(t, err)
 	defer tx.Rollback(ctx) //nolint:errcheck // its session is ended
-	_, err = tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended($1, 0))", pginbox.LockName(f.Schema, "billing", locked))
+	_, err = tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended($1, 0))", pginbox.LockName("postrider", "billing", locked))
 	check(t, err)
-	expectWorking(t, f, ids, time.Hour, true)
-	expectWorking(t, f, ids, 0, false)
 
-	check(t, f.EndIdle(ctx, "billing", ids, time.Hour, began))
-	check(t, f.EndIdle(ctx, "billing", ids, 0, began.Add(time.Hour)))
+	endIfBegun(-2*time.Hour, -time.Hour)
+	endIfBegun(time.Hour, 2*time.Hour)
 	_, err = tx.Exec(ctx, "SELECT 1")
 	check(t, err)
 
-	check(t, f.EndIdle(ctx, "billing", ids, 0, began.Add(-time.Hour)))
+	endIfBegun(-time.Hour, time.Hour)
 	if _, err = tx.Exec(ctx, "SELECT 1"); err == nil {
 		t.Error("the session has not ended")
 	}
-}
-
-func TestOnlyAWaitForTheInboxCountsAsWorking(t *testing.T) {
-	for table, want := range map[string]bool{"postrider.inbox": true, "postrider.meta": false} {
-		ctx, f := t.Context(), newFinder(t)
-		migration, err := f.Pool.Begin(ctx)
-		check(t, err)
-		_, err = migration.Exec(ctx, "LOCK "+table)
-		check(t, err)
-		done := make(chan error)
-		go func() {
-			_, err := f.Pool.Exec(ctx, "TABLE "+table)
-			done <- err
-		}()
-		for waits := false; !waits; {
-			select {
-			case err := <-done:
-				t.Fatalf("the query has not waited for its lock: %v", err)
-			case <-time.After(10 * time.Millisecond):
-			}
-			const query = "SELECT EXISTS (SELECT FROM pg_locks WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid)))"
-			check(t, migration.QueryRow(ctx, query).Scan(&waits))
-		}
-		expectWorking(t, f, []uuid.UUID{uuid.New()}, 0, want)
-		check(t, migration.Rollback(ctx))
-		check(t, <-done)
-	}
-}
-
-func TestHandlerOfAnotherDatabaseCountsAsWorking(t *testing.T) {
-	f, ids := newFinder(t), []uuid.UUID{uuid.New()}
-	expectWorking(t, f, ids, 0, false)
-	f.MayBeElsewhere = func() bool { return true }
-	expectWorking(t, f, ids, 0, true)
-
-	_, err := f.Pool.Exec(t.Context(), "SELECT postrider.inbox_record('billing', gen_random_uuid())")
-	check(t, err)
-	expectWorking(t, f, ids, 0, false)
 }

@@ -19,6 +19,8 @@ type Handler struct {
 	Who string // begins the errors
 	// Connect, if not nil, replaces DB.Conn.
 	Connect func(context.Context) (*sql.Conn, error)
+	// Ended, if not nil, runs when the transaction has ended, before another can get its connection.
+	Ended func()
 	// Interrupter returns a function that ends the connection's statement from another goroutine and breaks
 	// the connection, or nil. Without one, an abandoned transaction ends after its statement.
 	Interrupter func(driverConn any) func()
@@ -36,7 +38,7 @@ func (h Handler) Run(ctx context.Context, fn func(*sql.Tx) error) (rollbackErr, 
 	if err != nil {
 		return nil, fmt.Errorf("%s: begin: %w", h.Who, err)
 	}
-	defer conn.Close()
+	defer h.release(conn)
 	defer func() { _ = tx.Rollback() }() // for a panic
 	if err := fn(tx); err != nil {
 		rollbackErr = tx.Rollback()
@@ -53,6 +55,13 @@ func (h Handler) Run(ctx context.Context, fn func(*sql.Tx) error) (rollbackErr, 
 		return nil, contract.ErrRolledBack
 	}
 	return nil, fmt.Errorf("%s: commit: %w", h.Who, err)
+}
+
+func (h Handler) release(conn *sql.Conn) {
+	if h.Ended != nil {
+		h.Ended()
+	}
+	_ = conn.Close()
 }
 
 // commit touches the driver's connection only within Raw, because database/sql may be rolling back meanwhile.
@@ -88,7 +97,7 @@ func (h Handler) begin(ctx context.Context) (conn *sql.Conn, tx *sql.Tx, err err
 		if tx, err = conn.BeginTx(ctx, nil); err == nil {
 			break
 		}
-		_ = conn.Close()
+		h.release(conn)
 		if !errors.Is(err, driver.ErrBadConn) {
 			break
 		}

@@ -19,7 +19,6 @@ var ownBegins = map[string]int{
 	"store/pgstore/admin_audit.go":                  1, // a savepoint
 	"store/pgstore/history.go":                      2, // it passes calls on
 	"store/pgstore/inbox.go":                        1, // it runs a user's handler
-	"store/pgstore/inbox_calls.go":                  1, // a savepoint
 	"store/pgstore/inbox_tx.go":                     3, // likewise
 	"store/pgstore/script.go":                       1, // pgtx.LimitScript follows
 }

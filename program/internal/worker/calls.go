@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/deadconn"
 )
 
 // call is one delivery of a message or a batch to the parent.
@@ -21,8 +20,6 @@ type call struct {
 	permit   func() bool    // see permitStart
 	began    chan time.Time // gets a value when the parent reports that the handler has begun
 	result   chan input
-	probed   chan deadconn.State // gets the parent's answer to a probe
-	ended    chan struct{}       // closed once there is a result
 }
 
 // calls are the deliveries without a result. They outlive a run of the relay. The zero value is empty.
@@ -40,7 +37,6 @@ type calls struct {
 func (cs *calls) add(ctx context.Context, handler string, messages []uuid.UUID) *call {
 	c := &call{handler: handler, messages: messages, progress: contract.ProgressOf(ctx), began: make(chan time.Time, 1), result: make(chan input, 1)}
 	c.permit = func() bool { return permitStart(ctx) }
-	c.probed, c.ended = make(chan deadconn.State, 1), make(chan struct{})
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.running == nil {
@@ -105,9 +101,8 @@ func (cs *calls) end(result input) {
 	if c := cs.running[result.Call]; c != nil {
 		delete(cs.running, c.number)
 		c.result <- result
-		close(c.ended)
 	}
-	if result.Outcome != "unavailable" && result.Outcome != "disconnected" && result.Outcome != "held" && result.Outcome != "unstarted" {
+	if !slices.Contains([]string{"unavailable", "silent", "disconnected", "held", "unstarted"}, result.Outcome) {
 		cs.answered = time.Now()
 	}
 }

@@ -86,8 +86,6 @@ func (p *parent) read(in *bufio.Reader, stop func()) error {
 			p.send(output{Type: "answer", Call: line.Call, Allowed: p.calls.mayStart(line.Call)})
 		case "begin":
 			p.calls.begin(line.Call)
-		case "probed":
-			p.calls.probed(line)
 		case "pong":
 			p.calls.setWaiting(line.Waiting)
 		}

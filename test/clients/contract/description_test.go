@@ -139,9 +139,6 @@ func outlast(gate string) step { return step{"outlast", gate} }
 // executemany, or the callback of a batch.
 func streamUntil(gate string) step { return step{"stream", gate} }
 
-// executeMany runs a statement through the driver's call for many, without an iterator. In Go it has a callback.
-func executeMany(statement string) step { return step{"many", statement} }
-
 // snoozeUntil snoozes the message for 200 ms, unless the test has opened a gate.
 func snoozeUntil(gate string) step { return step{"snooze", gate} }
 

@@ -19,6 +19,7 @@ type stallingProxy struct {
 	url string
 
 	mu      sync.Mutex
+	target  string
 	links   []*link
 	trigger *regexp.Regexp // nil once it has matched
 }
@@ -34,8 +35,7 @@ const trafficWindow = 4096
 
 func newStallingProxy(t *testing.T, database string) *stallingProxy {
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	target := must(url.Parse(database)).Host
-	p := &stallingProxy{url: dbgate.At(t, database, listener.Addr().String())}
+	p := &stallingProxy{url: dbgate.At(t, database, listener.Addr().String()), target: must(url.Parse(database)).Host}
 	var accepting, carrying sync.WaitGroup
 	accepting.Go(func() {
 		for {
@@ -43,6 +43,9 @@ func newStallingProxy(t *testing.T, database string) *stallingProxy {
 			if err != nil {
 				return
 			}
+			p.mu.Lock()
+			target := p.target
+			p.mu.Unlock()
 			server, err := net.Dial("tcp", target)
 			if err != nil {
 				_ = client.Close()
@@ -121,6 +124,14 @@ func (p *stallingProxy) resetStalled() {
 			_, _ = l.client.Close(), l.server.Close()
 		}
 	}
+}
+
+// failOver stalls the connections that are open, and leads new ones to another server.
+func (p *stallingProxy) failOver(database string) {
+	p.mu.Lock()
+	p.target = must(url.Parse(database)).Host
+	p.mu.Unlock()
+	p.stallAll()
 }
 
 // stallAll stalls the connections that are open.

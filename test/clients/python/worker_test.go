@@ -36,7 +36,7 @@ func TestMigrateAndWork(t *testing.T) {
 		"topics":      {"test_topic_handlers", "test_timer_worker"},
 		"tls":         {"test_pool_tls"},
 		"errors":      {"test_stored_errors"},
-		"no Django":   {"test_own_connections"},
+		"no Django":   {"test_own_connections", "test_deadline"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -97,8 +97,6 @@ func (c *child) read(stdout *json.Decoder) {
 		case l.Type == "log":
 			c.t.Log(l.Message)
 			fmt.Fprintln(&c.log, l.Message)
-		case l.Type == "probe":
-			c.send(object{"type": "probed", "call": l.Call, "awaited": false})
 		case l.Type != "ping":
 			c.lines <- l
 		case !c.blocked.Load():

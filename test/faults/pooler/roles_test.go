@@ -134,7 +134,7 @@ func (p *post) asAnApplication(app *pgxpool.Pool) {
 		if err := w.LockKeys(ctx, tx, "a", odd); err != nil {
 			return err
 		}
-		if err := w.Enqueue(ctx, tx, outbox.Message{Topic: "nowhere", Key: odd + "!", Payload: []byte("{}")},
+		if err := w.Enqueue(ctx, tx, outbox.Message{Topic: "nowhere", Key: "a", Payload: []byte("{}")},
 			outbox.Message{Topic: p.queue, Key: odd, Payload: []byte(`{"by":"Writer"}`), Headers: map[string]string{"h": odd}, NotBefore: due}); err != nil {
 			return err
 		}
@@ -147,9 +147,9 @@ func (p *post) asAnApplication(app *pgxpool.Pool) {
 	p.sent += 2
 	var n, lone int
 	err = p.owner.QueryRow(ctx, `SELECT count(*) FILTER (WHERE key = $1 AND (not_before IS NULL OR not_before = $2) AND abs(extract(epoch FROM clock_timestamp() - created_at)) < 600),
-			count(DISTINCT shard) FROM (SELECT *, 0 AS shard FROM postrider.log_0 UNION ALL SELECT *, 1 FROM postrider.log_1) AS log`, odd, due).Scan(&n, &lone)
-	if err != nil || n != 3 || lone != 1 {
-		p.t.Errorf("%d messages are in %d shards as they were written, want 3 in 1 (%v)", n, lone, err)
+			count(DISTINCT shard) FILTER (WHERE key = $1) FROM (SELECT *, 0 AS shard FROM postrider.log_0 UNION ALL SELECT *, 1 FROM postrider.log_1) AS log`, odd, due).Scan(&n, &lone)
+	if err != nil || n != 2 || lone != 1 {
+		p.t.Errorf("%d messages are in %d shards as they were written, want 2 in 1 (%v)", n, lone, err)
 	}
 }
 

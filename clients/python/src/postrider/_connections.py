@@ -15,6 +15,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from . import _django_settings, _pooler, _sqlite
+from ._keepalive import keep_alive
 
 _ADVICE = "pass transaction=, such as pool.connection or engine.begin"
 _IDLE = 0  # libpq's PQTRANS_IDLE
@@ -68,14 +69,14 @@ class _Idle:
 
 
 class _Sync(Connections):
-    def __init__(self, connect: Callable[[], Any]) -> None:
-        self.connect = connect
+    def __init__(self, connect: Callable[[str], Any], url: str) -> None:
+        self.connect, self.url = connect, url
         self.idle = _Idle()
         self.is_closed = False
 
     @contextmanager
     def transaction(self) -> Iterator[Any]:
-        connection = self.idle.take_newest() or self.connect()
+        connection = self.idle.take_newest() or keep_alive(self.connect(self.url), self.url)
         try:
             yield connection
         finally:
@@ -98,14 +99,14 @@ class _Sync(Connections):
 
 
 class _Async(Connections):
-    def __init__(self, connect: Callable[[], Any]) -> None:
-        self.connect = connect
+    def __init__(self, connect: Callable[[str], Any], url: str) -> None:
+        self.connect, self.url = connect, url
         self.idle = _Idle()
         self.is_closed = False
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[Any]:
-        connection = self.idle.take_newest() or await self.connect()
+        connection = self.idle.take_newest() or keep_alive(await self.connect(self.url), self.url)
         try:
             yield connection
         finally:
@@ -132,6 +133,9 @@ class _Engine(Connections):
     """SQLAlchemy cannot close single idle connections. While some are in use, `pool_recycle` replaces the old ones."""
 
     def __init__(self, engine: Any) -> None:
+        from sqlalchemy import event
+
+        event.listen(engine.pool, "connect", lambda _, entry: keep_alive(entry.driver_connection, ""))
         self.engine = engine
         self.used_at = time.monotonic()
 
@@ -184,17 +188,17 @@ def open_for(url: str, *, is_async: bool) -> Connections:
         )
     driver = importlib.import_module(_choose(["psycopg", "asyncpg"] if is_async else ["psycopg", "psycopg2"]))
     if driver.__name__ == "asyncpg":
-        return _Async(partial(_pooler.connect_asyncpg, driver, url))
+        return _Async(partial(_pooler.connect_asyncpg, driver), url)
     parse = driver.conninfo.conninfo_to_dict if driver.__name__ == "psycopg" else driver.extensions.parse_dsn
     try:
         parse(url)
     except driver.Error:  # its text may contain the password
         raise TypeError(f"{driver.__name__} does not accept database_url: correct it, or {_ADVICE}") from None
     if is_async:
-        return _Async(partial(_pooler.connect_async_psycopg, driver, url))
+        return _Async(partial(_pooler.connect_async_psycopg, driver), url)
     if driver.__name__ == "psycopg":
-        return _Sync(partial(_pooler.connect_psycopg, driver, url))
-    return _Sync(partial(driver.connect, url))  # psycopg2 prepares no statements
+        return _Sync(partial(_pooler.connect_psycopg, driver), url)
+    return _Sync(driver.connect, url)  # psycopg2 prepares no statements
 
 
 def _choose(modules: Sequence[str]) -> str:

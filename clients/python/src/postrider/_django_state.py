@@ -4,6 +4,7 @@ import sys
 import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
+from typing import Any
 
 from ._django_settings import has_databases
 
@@ -12,6 +13,12 @@ _thread = threading.local()
 
 def _is_configured() -> bool:
     return "django.db" in sys.modules and bool(sys.modules["django.conf"].settings.configured)
+
+
+def open_connections() -> list[Any]:
+    """Return the connections to servers that this thread has kept."""
+    kept = sys.modules["django.db"].connections.all(initialized_only=True) if _is_configured() else []
+    return [connection for connection in kept if connection.connection is not None and connection.vendor != "sqlite"]
 
 
 def release_connections(*, exiting: bool = False) -> None:

@@ -87,6 +87,9 @@ class Django(Driver):
     def on_commit(self, function: Callable[[], None]) -> None:
         self.tx.on_commit(function)
 
+    def raw_connection(self) -> Any:
+        return None if self.is_sqlite() else self.tx.connection
+
     def is_mysql(self) -> bool:
         return self.tx.vendor in MYSQL
 

@@ -78,6 +78,9 @@ class SQLAlchemy(Driver):
     def needs_commit(self) -> bool:
         return getattr(self.sync, "_trans_context_manager", None) is None
 
+    def raw_connection(self) -> Any:
+        return None if self.used is None else self.used.connection.driver_connection
+
     def is_mysql(self) -> bool:
         return self.used.dialect.name in MYSQL
 

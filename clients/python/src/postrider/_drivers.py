@@ -89,6 +89,10 @@ class Driver:
     def on_commit(self, function: Callable[[], None]) -> None:
         """Call the function after the commit, if the application's code can run there too."""
 
+    def raw_connection(self) -> Any:
+        """Return the connection that has the socket, or None if there is none yet."""
+        return self.tx
+
     def is_mysql(self) -> bool:
         return False
 

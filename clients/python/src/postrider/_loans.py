@@ -14,7 +14,7 @@ from typing import Any, NoReturn
 from ._driver_django import Django
 from ._driver_postgres import Asyncpg, Psycopg, Psycopg2
 from ._driver_sqlalchemy import SQLAlchemy
-from ._drivers import Driver, override
+from ._drivers import Driver, is_instance, override
 from ._mysql import Session
 from ._sqlite import NO_WORKER
 
@@ -41,7 +41,7 @@ class Loan:
 
     def duplicate_descriptor(self) -> int | None:
         try:
-            return socket.dup(_descriptor(self.raw))
+            return socket.dup(descriptor_of(self.raw))
         except Exception:  # an unknown driver, or a broken connection
             return None
 
@@ -107,13 +107,20 @@ class Loan:
         return lock is not None and bool(lock.locked())
 
 
-def _descriptor(raw: Any) -> int:
+def descriptor_of(raw: Any) -> int:
     if hasattr(raw, "fileno"):  # psycopg, psycopg2, mysqlclient
         return int(raw.fileno())
     if hasattr(raw, "_sock"):  # PyMySQL
         return int(raw._sock.fileno())
     transport = getattr(raw, "_transport", None) or raw._writer  # asyncpg, aiomysql
     return int(transport.get_extra_info("socket").fileno())
+
+
+def unwrapped(connection: Any) -> Any:
+    """Return the driver's connection behind what a pool lends."""
+    if is_instance(connection, "sqlalchemy.pool", "ConnectionPoolEntry"):
+        return connection.driver_connection
+    return connection._con if is_instance(connection, "asyncpg.pool", "PoolConnectionProxy") else connection
 
 
 def drop(raw: Any) -> None:

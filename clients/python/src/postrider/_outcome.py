@@ -24,6 +24,7 @@ Result = dict[str, Any]
 OK: Result = {"outcome": "ok"}
 CANCELLED: Result = {"outcome": "error", "error": "the handler was cancelled"}
 UNSTARTED: Result = {"outcome": "unstarted", "error": "the handler could not start in time"}
+SILENT: Result = {"outcome": "silent", "error": "no answer before the handler began"}
 STILL_CALLING: Result = {"outcome": "snooze", "error": "an earlier call has not returned", "delay_ms": 1000}
 
 

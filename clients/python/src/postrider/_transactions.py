@@ -5,6 +5,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Any
 
+from ._deadline import watch_driver
 from ._driver_choice import driver_of
 from ._drivers import is_instance
 from ._sql import Statement
@@ -30,7 +31,7 @@ def enter(stack: ExitStack, manager: Any) -> Any:
 def ask(transaction: Callable[[], Any], statement: Statement) -> Any:
     """Return the statement's result, and roll it back."""
     with ExitStack() as stack:
-        driver = driver_of(enter(stack, transaction()), is_async=False)
+        driver = watch_driver(driver_of(enter(stack, transaction()), is_async=False))
         with suppress(_RollBack), driver.block():
             answer = driver.run(statement)
             raise _RollBack
@@ -52,7 +53,7 @@ def ask_when_free(transaction: Callable[[], Any], statement: Callable[[], Statem
 
 async def ask_async(transaction: Callable[[], Any], statement: Statement) -> Any:
     async with transaction() as tx:
-        driver = driver_of(tx, is_async=True)
+        driver = watch_driver(driver_of(tx, is_async=True))
         with suppress(_RollBack):
             async with driver.block():
                 answer = await driver.run(statement)

@@ -6,14 +6,14 @@ import sys
 import threading
 import time
 import traceback
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, suppress
 from functools import partial
-from types import FrameType
 from typing import Any, Unpack
 
-from . import _awaited, _django_settings, _django_state, _pools, _signals
+from . import _django_settings, _django_state, _pools, _signals
 from ._attempt import Attempt, State
+from ._deadline import Deadline
 from ._handler import Handler
 from ._message import Received
 from ._options import Config, Options, configure
@@ -91,6 +91,7 @@ class _ThreadWorker(Worker):
     def run(self, stop: threading.Event | None) -> None:
         with self.registered(), _signals.trap([] if stop else [signal.SIGTERM, signal.SIGINT]) as trap:
             self.relay.start()
+            threading.Thread(target=self.keep_time, name="postrider-deadlines", daemon=True).start()
             try:
                 while self.relay.is_alive() and not (stop.is_set() if stop else trap.caught):
                     time.sleep(POLL_SECONDS)
@@ -99,6 +100,11 @@ class _ThreadWorker(Worker):
             finally:
                 self.shut_down()
         self.raise_error()
+
+    def keep_time(self) -> None:
+        while self.relay.is_alive():
+            self.relay.join(1)
+            self.tick()
 
     def shut_down(self) -> None:
         self.relay.stop()
@@ -153,23 +159,16 @@ class _ThreadWorker(Worker):
         if attempt.seize(route.abandoned):
             attempt.return_connection()
             self.finish_abandoned(route, attempt, stack)
-            attempt.end_session()
+            attempt.end_session(self.ticking(Deadline()))
 
     def stack_of(self, attempt: Attempt) -> traceback.StackSummary:
-        frame = next(self.frames(attempt), None)
+        thread = self.thread_of.get(attempt)
+        frame = sys._current_frames().get(thread.ident or 0) if thread else None
         return traceback.extract_stack(frame) if frame else traceback.StackSummary()
 
-    def frames(self, attempt: Attempt) -> Iterator[FrameType]:
-        thread = self.thread_of.get(attempt)
-        return _awaited.thread_frames(sys._current_frames().get(thread.ident or 0) if thread else None)
-
-    def all_frames(self) -> Iterator[FrameType]:
-        for innermost in sys._current_frames().values():
-            yield from _awaited.thread_frames(innermost)
-
-    def discard_idle(self, pool: _pools.Pool) -> None:
+    def discard_idle(self, pool: Any) -> None:
         with suppress(Exception):  # the pool is closed
-            _pools.discard_idle(pool.identity)
+            _pools.discard_idle(pool)
 
 
 def _limit_interpreter_exit(code: int) -> None:

@@ -1,6 +1,7 @@
 """The worker for async handlers, which run as tasks of the caller's event loop."""
 
 import asyncio
+import gc
 import inspect
 import signal
 import traceback
@@ -10,8 +11,9 @@ from functools import partial
 from types import FrameType
 from typing import Any, Unpack
 
-from . import _awaited, _django_state, _pools, _signals
+from . import _django_state, _pools, _signals
 from ._attempt import Attempt, State
+from ._deadline import Deadline
 from ._drivers import AsyncTx
 from ._handler import Handler
 from ._message import Received
@@ -52,14 +54,23 @@ class _TaskWorker(Worker):
         signals = [signal.SIGTERM] if not stop and _signals.is_unclaimed(signal.SIGTERM) else []
         with self.registered(), _signals.trap(signals) as trap:
             self.relay.start()
+            clock = self.loop.create_task(self.keep_time())
             try:
                 while self.relay.is_alive() and not (stop.is_set() if stop else trap.caught):
                     await asyncio.sleep(POLL_SECONDS)
                     if self.own_connections:
                         await self.own_connections.close_unused()
             finally:
-                await self.shut_down()
+                try:
+                    await self.shut_down()
+                finally:
+                    clock.cancel()
         self.raise_error()
+
+    async def keep_time(self) -> None:
+        while True:
+            await asyncio.sleep(1)
+            self.tick()
 
     async def shut_down(self) -> None:
         self.relay.stop()
@@ -81,7 +92,7 @@ class _TaskWorker(Worker):
         """A cancelled task would cancel its commit, and so make one visible that waits for a standby."""
         ending = {attempt: task for attempt, task in self.task_of.items() if attempt.state is State.ENDING}
         for attempt in ending:
-            self.drop(attempt)
+            attempt.deadline.drop()
         if ending:
             await asyncio.wait(ending.values(), timeout=_DROP_SECONDS)
 
@@ -129,33 +140,33 @@ class _TaskWorker(Worker):
             stack = self.stack_of(attempt)
             await attempt.return_connection_async()
             self.finish_abandoned(route, attempt, stack)
-            await attempt.end_session_async()
+            await attempt.end_session_async(self.ticking(Deadline()))
 
     def stack_of(self, attempt: Attempt) -> traceback.StackSummary:
-        return traceback.StackSummary.extract((frame, frame.f_lineno) for frame in self.frames(attempt))
-
-    def frames(self, attempt: Attempt) -> Iterator[FrameType]:
         task = self.task_of.get(attempt)
-        return _awaited.task_frames(task.get_coro() if task else None)
+        frames = _frames_of(task.get_coro() if task else None)
+        return traceback.StackSummary.extract((frame, frame.f_lineno) for frame in frames)
 
-    def all_frames(self) -> Iterator[FrameType]:
-        for task in asyncio.all_tasks():
-            yield from _awaited.task_frames(task.get_coro())
-
-    def probe(self, attempt: Attempt, quick: bool) -> None:
-        task = self.task_of.get(attempt)
-        if task and task is asyncio.current_task(self.loop):  # it may block the loop, and its timeout must not wait
-            attempt.call.answer_probe(awaited=False)
-        else:
-            super().probe(attempt, quick)
-
-    def discard_idle(self, pool: _pools.Pool) -> None:
+    def discard_idle(self, pool: Any) -> None:
         async def discard() -> None:
             with suppress(Exception):  # the pool is closed
-                if inspect.isawaitable(result := _pools.discard_idle(pool.identity)):
+                if inspect.isawaitable(result := _pools.discard_idle(pool)):
                     await result
 
         self.spawn(discard())
+
+
+def _frames_of(awaitable: Any) -> Iterator[FrameType]:
+    """Follow the awaits, from the outermost. Task.get_stack returns only that one."""
+    while awaitable is not None:
+        if frame := getattr(awaitable, "cr_frame", None):
+            yield frame
+            awaitable = awaitable.cr_await
+        elif frame := getattr(awaitable, "ag_frame", None):
+            yield frame
+            awaitable = awaitable.ag_await
+        else:  # a step of an async generator, as in a context manager, has no attribute for its generator
+            awaitable = next(filter(inspect.isasyncgen, gc.get_referents(awaitable)), None)
 
 
 async def _until(condition: Callable[[], bool]) -> None:

@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/db/pginbox"
-	"github.com/postrider/postrider/internal/deadconn"
 	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/store/pgstore"
@@ -55,9 +54,9 @@ func (p *DB) TerminateHandler(ctx context.Context, consumer string, id uuid.UUID
 	return terminated, err
 }
 
-// Sessions implements database.HandlerSessions.
-func (p *DB) Sessions(hasBegun func() bool) deadconn.Sessions {
-	return pginbox.SessionFinder{Pool: p.Pool, Schema: p.Schema.Name(), MayBeElsewhere: hasBegun}
+// EndLeftSession implements database.HandlerSessions.
+func (p *DB) EndLeftSession(consumer string, ids []uuid.UUID, from, to time.Time) {
+	pginbox.EndLeftSession(p.Pool, p.Schema.Name(), consumer, ids, from, to)
 }
 
 // ExceededLimit implements database.HandlerSessions.

@@ -40,7 +40,6 @@ async function takeSteps(name, tx, message) {
         await chunks.toArray();
       });
     },
-    many: (statement) => tx.query(statement),
     commit: () => tx.query('COMMIT'),
     pool: () => pool.query('SELECT 1'),
     fail: (text) => Promise.reject(new Error(text)),

@@ -67,8 +67,6 @@ async def take_steps(transaction: Transaction, name: str, tx: Any, message: post
                         await execute(connection, arg)
                 case "stream":
                     await tx.copy_from_query("SELECT 1", output=lambda _, gate=arg: wait_for(gate))
-                case "many":
-                    await tx.executemany(arg, [()])
                 case "commit":
                     await execute(tx, "COMMIT")
                 case "pool":

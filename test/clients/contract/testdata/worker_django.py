@@ -82,8 +82,6 @@ def take_steps(name: str, message: postrider.Received) -> None:
                     execute(arg)
                 case "stream":
                     connection.cursor().executemany("SELECT %s", common.rows_after(arg))
-                case "many":
-                    connection.cursor().executemany(arg, [()])
                 case "commit":
                     transaction.commit()
                 case "pool":

@@ -63,8 +63,6 @@ def take_steps(name: str, tx: Any, message: postrider.Received) -> None:
                     execute(tx, arg)
                 case "stream":
                     stream(tx, arg)
-                case "many":
-                    tx.cursor().executemany(arg, [()])
                 case "commit":
                     tx.commit()
                 case "pool":

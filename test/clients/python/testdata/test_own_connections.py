@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import socket
 import sys
 import unittest
 from unittest import mock
@@ -14,7 +15,7 @@ import sqlalchemy
 
 import postrider
 import postrider.aio
-from postrider import _connections
+from postrider import _connections, _loans
 
 MYSQL = json.loads(os.environ.get("MYSQL", "{}"))
 URL = (MYSQL or json.loads(os.environ["URLS"]))["admin"]
@@ -42,6 +43,7 @@ class OwnConnections(unittest.TestCase):
         def statements(tx, message):
             self.assertEqual(type(tx).__module__.split(".")[0], package)
             lent.append(tx)
+            self.check_socket(tx.sync_connection if MYSQL and is_async else tx)
             yield f"INSERT INTO lent VALUES ('{topic.name}', {message.data['n']})"
             if len(lent) == 2:
                 yield "KILL CONNECTION_ID()" if MYSQL else "SELECT pg_terminate_backend(pg_backend_pid())"
@@ -55,7 +57,7 @@ class OwnConnections(unittest.TestCase):
                 await (tx.exec_driver_sql(sql) if MYSQL else tx.execute(sql))
 
         handler = topic.handle(topic.name, retry_initial=0.001)(handle_async if is_async else handle)
-        url = URL if MYSQL else URL + ("&" if "?" in URL else "?") + "pool_max_conns=4"
+        url = URL if MYSQL else URL + ("&" if "?" in URL else "?") + "pool_max_conns=4&tcp_user_timeout=90000"
         with mock.patch.dict(sys.modules, dict.fromkeys(hidden)):
             while len(lent) < 4:  # a single run leaves a retry that is not due
                 if is_async:
@@ -68,6 +70,15 @@ class OwnConnections(unittest.TestCase):
         if not MYSQL:
             self.assertIs(lent[0], lent[1])
             self.assertTrue(all(tx.is_closed() if package == "asyncpg" else tx.closed for tx in lent))
+
+    def check_socket(self, tx):
+        raw = tx.connection.driver_connection if MYSQL else tx
+        with socket.socket(fileno=socket.dup(_loans.descriptor_of(raw))) as own:
+            self.assertTrue(own.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE))
+            if sys.platform == "linux":
+                self.assertEqual(own.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE), 15)
+                limit = own.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT)
+                self.assertEqual(limit, 120_000 if MYSQL else 90_000)  # the URL's value wins
 
     def test_an_installed_driver_lends_the_connections(self):
         if MYSQL:
@@ -93,7 +104,7 @@ class OwnConnections(unittest.TestCase):
 
     def test_a_connection_with_an_open_transaction_is_never_offered_again(self):
         connection = mock.Mock(["closed", "info", "close"], closed=False)
-        connections = _connections._Sync(lambda: connection)
+        connections = _connections._Sync(lambda _: connection, URL)
         with mock.patch.object(connections.idle, "put") as put, connections.transaction():
             connection.info.transaction_status = psycopg2.extensions.TRANSACTION_STATUS_INTRANS
         put.assert_not_called()

@@ -109,7 +109,7 @@ class IdleConnections(unittest.TestCase):
                 self.check(driver)
 
     def test_one_in_regular_use_does_not_keep_the_others(self):
-        connections = _connections._Sync(lambda: mock.Mock(["closed", "info", "close"], closed=False))
+        connections = _connections._Sync(lambda _: mock.Mock(["closed", "info", "close"], closed=False), URL)
         with mock.patch.object(_connections, "time") as clock:
             clock.monotonic.return_value = 0
             with connections.transaction() as used, connections.transaction() as spare:

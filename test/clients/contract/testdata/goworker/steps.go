@@ -54,8 +54,6 @@ func takeSteps(ctx context.Context, tx executor, pool *pgxpool.Pool, name, key s
 			_, err = tx.Exec(ctx, step.Arg)
 		case "stream":
 			err = sendBatch(ctx, tx, "SELECT 1", func() error { return waitFor(ctx, step.Arg) })
-		case "many":
-			err = sendBatch(ctx, tx, step.Arg, func() error { return nil })
 		case "commit":
 			err = tx.(pgx.Tx).Commit(ctx)
 		case "pool":
