@@ -46,7 +46,7 @@ func (c *checker) retryOrder(route int, keys map[string][]*message) {
 // revived returns the last retry of a message, if the message has then arrived with its next attempt. One that is
 // refused again or whose call outlives its shard blocks nothing, and a scheduled one has lost its time.
 //
-// Guarantee 4: "any other retry of a message that no longer blocks its key".
+// Guarantee 4: "the retry of a message that no longer blocks its key".
 func (c *checker) revived(route int, m *message) (revival, bool) {
 	d := &m.on[route]
 	if len(d.actions) == 0 || d.first == nil || d.first.leftAt > 0 || m.notBefore != 0 {
@@ -70,7 +70,7 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 // parkedFirst reports whether a later message was discarded or had expired while an earlier one of its key was still
 // pending. Retried messages keep the order in which they were parked, and both park a message out of turn.
 //
-// Guarantee 4: "any other retry of a message that no longer blocks its key".
+// Guarantee 4: "the retry of a message that no longer blocks its key".
 func parkedFirst(route int, later, earlier revival) bool {
 	parked, d := later.message.on[route].actions[0], &earlier.message.on[route]
 	discardedPending := parked.kind == admin.Discard && parked.was == outbox.StatePending
@@ -87,7 +87,7 @@ func parkedFirst(route int, later, earlier revival) bool {
 
 // mayWaitForAnotherRelay reports whether a relay without the topic may have parked a retried message for the others.
 //
-// Guarantee 4: "any other retry of a message that no longer blocks its key".
+// Guarantee 4: "the retry of a message that no longer blocks its key".
 func (c *checker) mayWaitForAnotherRelay(index int, r revival) bool {
 	return c.anyRelay(index, span{r.retry.from, r.arrived.from}, func(other route) bool { return !other.takes(r.message.topic) })
 }

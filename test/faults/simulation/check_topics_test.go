@@ -97,7 +97,7 @@ func (c *checker) mustBeRemoved(index int, topic string, during span) bool {
 // mayBlockForTopic reports whether the message's key may wait for the end of a grace period. The start
 // of the wait does not count, because the topic's last relay may have gone only then.
 //
-// Guarantee 4: "on_failure: hold prevents that, but only during the grace period".
+// Guarantee 4: "can overtake them after the grace period".
 func (c *checker) mayBlockForTopic(route int, m *message, wait span) bool {
 	later := span{min(wait.from+c.scale(c.plan.lease()), wait.to), wait.to}
 	return m.tx.from < wait.to && c.mayBeAbandoned(route, m, wait.to+c.grace()) && !c.mustBeRemoved(route, m.topic, later)
