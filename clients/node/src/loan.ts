@@ -1,6 +1,5 @@
 // A connection of pg or mysql2, lent to one transaction.
 
-import { clearTimeout, setTimeout } from './timers.js';
 import { noTransaction } from './transaction.js';
 
 export interface Connection {
@@ -18,9 +17,6 @@ export interface Connection {
 const mark = Symbol.for('postrider.loan');
 
 export const loanOf = (tx: unknown): Loan | undefined => (tx as { [mark]?: Loan } | undefined)?.[mark];
-
-/** ROLLBACK would wait forever behind an open cursor or stream. Closing the connection has the same effect. */
-const rollbackMs = 2000;
 
 const ignore = (): void => undefined;
 
@@ -101,10 +97,7 @@ export class Loan {
 
   async rollBack(): Promise<void> {
     this.end();
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise((_, reject) => (timer = setTimeout(reject, rollbackMs)));
-    await Promise.race([this.connection.query('ROLLBACK'), late]).catch(() => disconnect(this.connection));
-    clearTimeout(timer);
+    await this.connection.query('ROLLBACK').catch(() => disconnect(this.connection));
   }
 
   release(): void {

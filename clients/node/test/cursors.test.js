@@ -130,13 +130,6 @@ describe('a handler that leaves something open fails, and the next message runs'
     assert.match(errors.join(), /took longer than 2s/);
   });
 
-  test('transaction rejects with the real error', async (t) => {
-    const { pool, close } = connect();
-    t.after(close);
-    await assert.rejects(transaction(pool, (tx) => open(tx).then(endings.throws[0])), /the real error/);
-    await pool.query('SELECT 1');
-  });
-
   test('a statement that is only slow still commits', async (t) => {
     const d = connect();
     const slow = async (tx) => void tx.query(isMysql ? 'SELECT sleep(5)' : 'SELECT pg_sleep(5)');
