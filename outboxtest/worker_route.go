@@ -155,7 +155,7 @@ func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, 
 				out.sent[r.Name] = append(out.sent[r.Name], p.Message)
 			}
 		}
-	case len(batch) > 1:
+	case len(batch) > 1 && !errors.Is(err, contract.ErrIncomplete):
 		for _, p := range batch {
 			r.deliver([]*pendingMessage{p}, blocked, out)
 		}
@@ -163,14 +163,16 @@ func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, 
 			t.Fatalf("outboxtest: a batch of %d messages failed, although none failed alone: %s", len(batch), withStack(err))
 		}
 	default:
-		r.refused(batch[0], err, out)
-		if batch[0].state != finished {
-			r.block(blocked, batch[0])
+		for _, p := range batch {
+			r.refused(p, err, out)
+			if p.state != finished {
+				r.block(blocked, p)
+			}
 		}
 	}
 }
 
-// refused deals with the error of a message that was alone in its call.
+// refused deals with an error that counts against a message.
 func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
 	t := r.worker.t
 	t.Helper()

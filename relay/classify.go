@@ -1,9 +1,11 @@
 package relay
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/prove/planted"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/health"
@@ -14,7 +16,11 @@ import (
 // the call was cancelled or is overdue. A context's own error has outbox.ClassUnavailable. Requires route.mu.
 func (d *destination) classify(c *call, results []outbox.Result, now time.Time) {
 	r, q, w := d.r, c.queue, c.queue.w
-	if err := r.batchError(c, results); err != nil {
+	switch err := r.batchError(c, results); {
+	case errors.Is(err, contract.ErrIncomplete):
+		d.failBatch(c, err, now)
+		return
+	case err != nil:
 		d.split(c, err)
 		return
 	}

@@ -215,6 +215,24 @@ func TestBatchStaysWithinABurstOfTheRate(t *testing.T) {
 	})
 }
 
+func TestBatchThatCommitsHalfwayFailsWhole(t *testing.T) {
+	for onFailure, want := range map[relay.OnFailure]string{
+		relay.Hold:    "1 failed, 2 failed, 3 failed, 4 failed, 5 blocked, 6 blocked",
+		relay.Release: "1 failed, 2 failed, 3 failed, 4 failed",
+	} {
+		withBatchHandler(t, 4, func(f *batchFixture) {
+			f.route.Concurrency, f.route.OnFailure = 1, onFailure
+			f.onNumber(3, func(context.Context) error { return outbox.Permanent(contract.ErrIncomplete) })
+			f.enqueue(6, 2)
+			f.runFor(time.Minute)
+			f.wantParked(want)
+			if sizes := sizesOf(f.callsWith(1)); !slices.Equal(sizes, []int{4}) {
+				f.Errorf("the first message was in batches of %v", sizes)
+			}
+		})
+	}
+}
+
 func TestFewCallsIsolateAPoisonMessage(t *testing.T) {
 	for name, keys := range map[string]int{"no keys": 0, "one key": 1} {
 		t.Run(name, func(t *testing.T) {

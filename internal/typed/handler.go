@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -266,8 +265,6 @@ type batchPublisher struct {
 	*described
 	runner batchRunner
 	skips  func(outbox.Message) bool
-
-	incomplete contract.Incomplete
 }
 
 // batch is the messages of a call that the handler takes, each ID once.
@@ -300,12 +297,9 @@ func (p *batchPublisher) Publish(ctx context.Context, msgs []outbox.Message) []o
 		b.records.IDs = append(b.records.IDs, m.ID)
 		b.deliveries = append(b.deliveries, Delivery{m, contract.AttemptOf(ctx, i)})
 	}
-	result := outbox.Result{Err: p.incomplete.Check(msgs)}
-	if result.Err == nil && len(taken) > 0 {
+	var result outbox.Result
+	if len(taken) > 0 {
 		result.Err = p.runner.PublishBatch(context.WithValue(ctx, batchKey{}, &b), taken, &b.records)
-	}
-	if len(msgs) > 1 && errors.Is(result.Err, contract.ErrIncomplete) {
-		p.incomplete.Add(b.records.New, result.Err)
 	}
 	return slices.Repeat([]outbox.Result{result}, len(msgs))
 }

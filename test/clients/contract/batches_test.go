@@ -21,7 +21,7 @@ func TestBatches(t *testing.T) {
 	})
 }
 
-// The inbox has all messages of the batch, so none may count as done when it is split.
+// The inbox has all messages of the batch, so none may be blocked or tried again, and then count as done.
 func testBatchThatCommitsHalfwayFails(_ *testing.T, db *database, w *worker) {
 	culprit := numbered("halfway", "a", 1, insert, execute("SELECT 1; COMMIT"), fail("card declined")) // Node refuses a plain COMMIT
 	db.enqueue(between(culprit)...)
@@ -35,6 +35,7 @@ func testHungBatchIsAbandoned(_ *testing.T, db *database, w *worker) {
 	hung := numbered("hung", "a", 1, insert, hangUntil("end"), insert)
 	db.enqueue(between(hung)...)
 	db.awaitState("failed", hung)
+	db.releaseKeys(hung)
 	db.awaitSent("hung", 2)
 	db.await(0, busySessions)
 	w.expectBatched("hung", "a", 1)
@@ -61,6 +62,7 @@ func TestMessageThatKillsItsBatchFailsAlone(t *testing.T) {
 		db.expectError(poison, "crashed")
 		w.expectBatched("stats", "poison", 1)
 
+		db.releaseKeys(poison)
 		db.awaitSent("stats", len(healthy)+2)
 		db.expectTotal("stats", len(healthy)+2)
 		db.expectNumbers("stats", "poison", "0 2")

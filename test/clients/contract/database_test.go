@@ -173,6 +173,22 @@ func (db *database) awaitState(want string, msgs ...outbox.Message) {
 }
 
 // expectError checks the error that operators see for a message.
+// releaseKeys waits until a later message is blocked behind each of these failed ones, and then lets it pass. A task
+// has no key, so it blocks nothing.
+func (db *database) releaseKeys(failed ...outbox.Message) {
+	db.t.Helper()
+	if db.kind == task {
+		return
+	}
+	for _, m := range failed {
+		eventually(db.t, "the key "+m.Key+" is blocked", func() error {
+			blocked := db.list("--route", db.route(m.Topic), "--key", m.Key, "--state", "blocked")
+			return programs.Unless(len(blocked) > 0, "no message waits")
+		})
+		db.operate("release", "--route", db.route(m.Topic), m.ID.String())
+	}
+}
+
 func (db *database) expectError(m outbox.Message, part string) {
 	db.t.Helper()
 	var text string

@@ -19,7 +19,7 @@ func TestEachCallStartsAsARequestWould(t *testing.T) {
 	runVariants(t, chosen, func(t *testing.T, v variant) {
 		db := v.postgres(t)
 		failing := messages(4, "billing", reportContext, reject("card declined"))
-		passing := messages(8, "billing", reportContext)
+		passing := messages(12, "billing", reportContext)[len(failing):]
 		db.enqueue(slices.Concat(failing, passing)...)
 		w := v.start(db, description{
 			Framework: true, Separate: v.kind == untyped, CallerTrace: callerTrace,

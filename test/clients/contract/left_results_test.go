@@ -44,6 +44,9 @@ func TestLeftCallHasItsResultRecorded(t *testing.T) {
 		for _, c := range cases {
 			successor.part(db, c.key, func(t *testing.T, db *database, successor *worker) {
 				m := calls[c.key]
+				if c.state == outbox.StateFailed {
+					db.releaseKeys(m)
+				}
 				if c.state == outbox.StateFailed || v.kind == task {
 					awaitNumber(db, 1, m)
 					db.expectNumbers(m.Topic, m.Key, "1")

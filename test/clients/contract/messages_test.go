@@ -108,6 +108,7 @@ func testPoisonMessageIsIsolated(t *testing.T, db *database, w *worker) {
 	aborting := numbered("poisoned", "aborting", 1, db.kind.doomedInsert(), execute("SELECT 1 / 0"))
 	db.enqueue(amid(healthy, slices.Concat(between(declined), between(aborting)))...)
 	db.awaitState("failed", declined, aborting)
+	db.releaseKeys(declined, aborting)
 	db.awaitSent("poisoned", len(healthy)+4)
 
 	db.expectTotal("poisoned", len(healthy)+4)
