@@ -1,7 +1,9 @@
 // Handlers that also query outside their transaction, with a library's own pool, on the empty database in DATABASE_URL.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import 'postgres'; // Drizzle cannot require it while another test imports it
 import { enqueue, migrate, transaction, work } from 'postrider';
 import { until } from './calls.js';
@@ -87,6 +89,21 @@ describe('with a pool that the worker cannot see', { skip: isMysql }, () => {
     const db = require('drizzle-orm/node-postgres').drizzle(new (require('pg').Pool)({ connectionString: url, max: 12 }));
     const d = { transaction: (run) => db.transaction(run), close: () => db.$client.end() };
     return checkProgress(t, 'raised', withOutside(d), 11, { poolSize: 12 });
+  });
+
+  // Without its pool, Kysely's sessions cannot be ended, so the worker has no `progress`.
+  test('the wait for a place does not shorten the timeout', async (t) => {
+    let calls = 0, seconds;
+    async function handler(tx, message, { signal }) {
+      if (calls++ === 0) return sleep(1000);
+      const began = performance.now();
+      await once(signal, 'abort');
+      seconds ??= (performance.now() - began) / 1000;
+    }
+    await send('queued', 2);
+    await start(t, drivers.kysely(url), { name: 'queued', topics: ['queued'], handler, poolSize: 2, timeoutSeconds: 4, drainSeconds: 0.1 });
+    await until(() => assert.ok(seconds));
+    assert.ok(seconds > 3.5, `it was cancelled after ${seconds} s`);
   });
 
   test('poolSize must be a count', async () => {
