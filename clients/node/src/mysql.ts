@@ -169,9 +169,23 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
   };
 }
 
+/** Prisma has none. */
+const threadIdOf = (driver: MysqlDriver): number | undefined => (driver.scope as { threadId?: number }).threadId;
+
+/** By connection. After a failover or restart its id belongs to another session, which has another address. */
+const addresses = new WeakMap<object, string | undefined>();
+
+/** Returns the client's host and port as the server sees them. */
+async function addressOf(driver: MysqlDriver, threadId: number): Promise<string | undefined> {
+  const rows = await driver.run(`SELECT HOST AS v FROM information_schema.PROCESSLIST WHERE ID = ${threadId}`);
+  return (rows as { v: string }[])[0]?.v;
+}
+
 // Unlike `record` this locks no bucket, so a frozen handler delays only its own message.
 async function claim(driver: MysqlDriver, { consumer, ids }: Records): Promise<Claim | undefined> {
   if (await driver.isOutside()) throw noTransaction('work');
+  const ownId = threadIdOf(driver);
+  if (ownId !== undefined && !addresses.has(driver.scope)) addresses.set(driver.scope, await addressOf(driver, ownId));
   await driver.run(`SET @postrider_now = UTC_TIMESTAMP(6), @postrider_wait = @@innodb_lock_wait_timeout,
     innodb_lock_wait_timeout = IF(@@version LIKE '%MariaDB%', 0, 1)`);
   let fresh: string[];
@@ -204,8 +218,11 @@ async function claim(driver: MysqlDriver, { consumer, ids }: Records): Promise<C
     },
     async terminate(other) {
       // Only the statement: the caller closes the connection, if it can.
-      const { threadId } = driver.scope as { threadId?: unknown }; // Prisma has none
-      if (typeof threadId === 'number') await mysqlDriverOf(other)?.run(`KILL QUERY ${threadId}`);
+      const killer = mysqlDriverOf(other);
+      const threadId = threadIdOf(driver);
+      if (!killer || threadId === undefined) return false;
+      const isOurs = (await addressOf(killer, threadId)) === addresses.get(driver.scope);
+      if (isOurs) await killer.run(`KILL QUERY ${threadId}`);
       return false;
     },
   };

@@ -205,6 +205,36 @@ if (isMysql) {
   });
 }
 
+test("an abandoned call spares the session that has its lost session's id", { skip: !isMysql }, async (t) => {
+  const [holder, bystander] = await Promise.all([pool.getConnection(), pool.getConnection()]);
+  t.after(() => [holder, bystander].forEach((connection) => connection.destroy()));
+  await holder.query('SELECT GET_LOCK(DATABASE(), 0)');
+  const waited = bystander.query('SELECT GET_LOCK(DATABASE(), 600) AS v').then(([[row]]) => row.v, String);
+  let isLost = false, hasLooked = false, release;
+  const released = new Promise((resolve) => { release = resolve; });
+  t.after(() => release());
+  await send('reused', 'a');
+  await start(t, 'reused', {
+    timeoutSeconds: 1,
+    async transaction(run) {
+      const isTermination = isLost;
+      await transaction(pool, run);
+      hasLooked ||= isTermination;
+    },
+    async handler(tx) {
+      const { connection } = tx;
+      await tx.query('KILL CONNECTION_ID()').catch(() => {});
+      await until(async () => assert.deepEqual((await pool.query('SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = ?', [connection.threadId]))[0], []));
+      connection.threadId = bystander.threadId; // a restarted server gives out the same ids again
+      isLost = true;
+      await released;
+    },
+  });
+  await until(() => assert.ok(hasLooked));
+  await holder.query('DO RELEASE_LOCK(DATABASE())');
+  assert.equal(await waited, 1);
+});
+
 test('after the relay dies, its handler rolls back, and the key waits until then', async (t) => {
   let calls = 0, orphan, release;
   const released = new Promise((resolve) => { release = resolve; });
