@@ -119,6 +119,12 @@ func TestCrashThatLosesCommits(t *testing.T) {
 		server := newServer(t, f)
 		s := newScene(t, migrated(t, server.Database(t), shards), 1, time.Minute)
 		s.old.write(burst)
+		released, err := open(t, s.old.login).Acquire(t.Context(), relay.Claim{Route: "released", Owner: "test", TTL: time.Hour, Topics: []string{"none"}})
+		must(t, err)
+		must(t, released.Close(t.Context()))
+		if changed, err := released.ServerChanged(t.Context()); changed || err != nil {
+			t.Errorf("before the crash, ServerChanged returns %v, %v", changed, err)
+		}
 		crash := loseFromNow(t, server)
 		written := s.writeInVain()
 		s.queue.Lock()
@@ -128,6 +134,10 @@ func TestCrashThatLosesCommits(t *testing.T) {
 		next := s.reuseNumbers(server, written)
 		release()
 		s.check(next)
+		await(t, "a released lease finds that the server has changed", func() bool {
+			changed, _ := released.ServerChanged(t.Context())
+			return changed
+		})
 	})
 }
 
