@@ -18,6 +18,8 @@ type Calls struct {
 	Long []uuid.UUID `json:"long,omitempty"`
 	// LongAt is when the relay last saw such a call, by the database's clock.
 	LongAt time.Time `json:"long_at,omitzero"`
+	// Timeout is the longest timeout that such a call has had.
+	Timeout time.Duration `json:"timeout,omitempty"`
 	// DelayedSince is since when messages have waited for a slot or a connection, or for a call that has no timeout or
 	// is past it. It is zero if none does.
 	DelayedSince time.Time `json:"delayed_since,omitzero"`
@@ -38,25 +40,30 @@ func (c *Calls) shift(ahead time.Duration) {
 // afterLongCall is the time that the messages behind a long call get once it has ended.
 const afterLongCall = time.Minute
 
-// waitsOnlyForLongCalls reports whether calls within their timeout explain the age of the route's messages. The relay of
-// each shard must have read its messages, and report that they wait for nothing else.
-func (r routeCheck) waitsOnlyForLongCalls() bool {
+// explainedByLongCalls returns how much of a message's wait a call within its timeout explains. The relay of each shard
+// must have read its messages, and report that they wait for nothing else. No call explains more than its timeout: such
+// a wait means that a key falls behind, or that the call starts again and again.
+func (r routeCheck) explainedByLongCalls() (timeout time.Duration) {
 	hasOutage := slices.ContainsFunc(r.Troubles, func(t Trouble) bool { return t.Stops() || t.Alarm })
 	if hasOutage || r.tooOld(r.OldestUnread) {
-		return false
+		return 0
 	}
-	hasLongCall := false
 	served := map[string][]int{} // by relay
 	for _, t := range r.Traffic {
 		if t.Calls == nil {
 			continue
 		}
 		if r.tooOld(t.Calls.DelayedSince) {
-			return false
+			return 0
 		}
 		served[t.Relay] = t.Calls.Shards
-		hasLongCall = hasLongCall || r.now.Sub(t.Calls.LongAt) <= afterLongCall
+		if r.now.Sub(t.Calls.LongAt) <= afterLongCall {
+			timeout = max(timeout, t.Calls.Timeout)
+		}
 	}
 	isUnserved := func(s ShardStatus) bool { return !slices.Contains(served[s.Owner], s.Shard) }
-	return hasLongCall && !slices.ContainsFunc(r.Shards, isUnserved)
+	if slices.ContainsFunc(r.Shards, isUnserved) {
+		return 0
+	}
+	return timeout
 }

@@ -27,7 +27,7 @@ func TestLongCallExplainsOldMessagesOnlyIfEachShardsRelayReports(t *testing.T) {
 			Name: "billing", Pending: 2, OldestPending: now.Add(-5 * time.Minute),
 			Shards: []admin.ShardStatus{{Owner: "a"}, {Shard: 1, Owner: c.owner}},
 		}}}
-		for owner, calls := range map[string]string{"a": `{"shards": [0], "long_at": "2026-11-30T08:59:58Z"}`, "b": c.calls} {
+		for owner, calls := range map[string]string{"a": `{"shards": [0], "long_at": "2026-11-30T08:59:58Z", "timeout": 600000000000}`, "b": c.calls} {
 			s.AddReport(owner, now, fmt.Appendf(nil, `{%s, "traffic": [{"route": "billing", "calls": %s}]}`, relayClock, calls))
 		}
 		if found := s.Findings(0); (len(found) > 0) != c.isLate {

@@ -110,13 +110,13 @@ func (res reservation) late(now time.Time) (by time.Duration, timedOut bool) {
 	return res.ticket.Late(now)
 }
 
-// isWithinTimeout reports whether the handler has begun, has a timeout, and may still run.
-func (res reservation) isWithinTimeout(now time.Time) bool {
+// withinTimeout reports whether the handler has begun, has a timeout, and may still run. deadline is the timeout's end.
+func (res reservation) withinTimeout(now time.Time) (deadline time.Time, ok bool) {
 	if res.ticket == nil || res.ticket.Progress.Waiting() {
-		return false
+		return deadline, false
 	}
-	deadline, ok := res.ticket.Progress.Deadline()
-	return ok && now.Sub(deadline) < admission.OverdueAfter
+	deadline, ok = res.ticket.Progress.Deadline()
+	return deadline, ok && now.Sub(deadline) < admission.OverdueAfter
 }
 
 // abandoned notes that the handler no longer holds one of the route's slots.

@@ -22,6 +22,8 @@ type Calls struct {
 	Long []uuid.UUID `json:"long,omitempty"`
 	// LongAt is when such a call was last seen.
 	LongAt time.Time `json:"long_at,omitzero"`
+	// Timeout is the longest timeout that such a call has had.
+	Timeout time.Duration `json:"timeout,omitempty"`
 	// DelayedSince is since when messages have waited for a slot or a connection, or for a call that has no timeout or
 	// is past it. It is zero if none does.
 	DelayedSince time.Time `json:"delayed_since,omitzero"`
@@ -33,6 +35,7 @@ const mostLongCalls = 1000
 // callHistory is what reviewCalls remembers. route.mu guards it.
 type callHistory struct {
 	longAt      time.Time
+	timeout     time.Duration
 	queuedSince time.Time // from then on, each review has found messages that wait for a slot
 }
 
@@ -59,17 +62,17 @@ func (r *route) reviewCalls(now time.Time) *Calls {
 	}
 	for _, d := range r.destinations {
 		for _, c := range d.calls {
-			isInTime := c.reserved.isWithinTimeout(now)
+			deadline, isInTime := c.reserved.withinTimeout(now)
 			if !isInTime && (report.DelayedSince.IsZero() || c.began.Before(report.DelayedSince)) {
 				report.DelayedSince = c.began
 			}
 			if isInTime && now.Sub(c.began) >= min(r.relay.config.Lease, DefaultLease) && len(report.Long) < mostLongCalls {
 				report.Long = append(report.Long, c.firstID)
-				history.longAt = now
+				history.longAt, history.timeout = now, max(history.timeout, deadline.Sub(c.began))
 			}
 		}
 	}
-	report.LongAt = history.longAt
+	report.LongAt, report.Timeout = history.longAt, history.timeout
 	return report
 }
 

@@ -143,3 +143,19 @@ func TestOtherWaitsOfAHandlerAreLate(t *testing.T) {
 		})
 	}
 }
+
+func TestLongCallsExplainNoWaitBeyondTheirTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{Shards: 1})
+		numbers(t, store, 300, "hot")
+		route := newPool(t, 20).route("billing", taking(30*time.Second), inbox.Timeout(3*time.Minute))
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+		time.Sleep(time.Second)
+		wantNothingLateFor(t, store, 230*time.Second)
+		time.Sleep(20 * time.Second)
+		if len(badFindings(t, store)) == 0 {
+			t.Error("nothing is late")
+		}
+		_ = stop() // it may cancel a call
+	})
+}

@@ -53,7 +53,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Messages have been waiting to be sent for more than a minute, on a route that is not paused. A handler's long call within its timeout does not count, nor do the later messages of its key.
+          summary: Messages have been waiting to be sent for more than a minute, on a route that is not paused. A handler's long call, and the later messages of its key, get the handler's timeout in addition.
       - alert: PostriderKeyBlocked
         expr: |-
           (
