@@ -56,7 +56,8 @@ type Request struct {
 	// Among limits the action to the messages that an earlier dry run found, so that it changes only
 	// messages that somebody has reviewed, even if others match by now. A discard also skips those that
 	// were failed or expired then, and have been retried since. It reports timers that have since fired or
-	// been replaced as matched, but not changed. The default is nil: no such limit.
+	// been replaced as matched, but not changed. A retry reports the Order that the dry run found. The
+	// default is nil: no such limit.
 	Among *Found
 	// Force also replays messages that are older than the consumers' inbox retention. These may
 	// take effect again. The default is false.
@@ -131,6 +132,7 @@ type Found struct {
 	messages foundSet
 	givenUp  foundSet     // for a discard: those that were failed or expired. They are not in messages
 	timers   []foundTimer // in the order of their names
+	orders   foundOrders  // for a retry
 }
 
 type foundSet map[foundIn][]foundMessage
@@ -179,7 +181,7 @@ func isGivenUp(item *Item) bool {
 func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	result := Result{Action: r.Action, DryRun: r.DryRun}
 	if r.DryRun {
-		result.Found = &Found{messages: foundSet{}, givenUp: foundSet{}}
+		result.Found = &Found{messages: foundSet{}, givenUp: foundSet{}, orders: foundOrders{}}
 	}
 	kind, ok := takes[r.Action]
 	if !ok {

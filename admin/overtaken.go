@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -32,6 +33,31 @@ const (
 	// defaultRetention is relay.DefaultRetentionSent.
 	defaultRetention = 24 * time.Hour
 )
+
+// foundOrders has the numbers of the messages with each Order, so that a confirmed retry need not search again.
+type foundOrders map[orderIn]*numset.Set
+
+type orderIn struct {
+	foundIn
+	order Order
+}
+
+func (f foundOrders) add(t *Touched) {
+	at := orderIn{foundIn{t.Route, t.Shard}, t.Order}
+	if f[at] == nil {
+		f[at] = &numset.Set{}
+	}
+	f[at].Add(t.Seq, t.Seq)
+}
+
+func (f foundOrders) of(m *Item) Order {
+	for _, order := range []Order{Overtaken, OrderUnknown, Racing} {
+		if seqs := f[orderIn{foundIn{m.Route, m.Shard}, order}]; seqs != nil && seqs.Has(m.Seq) {
+			return order
+		}
+	}
+	return ""
+}
 
 // orderCheck finds the Order of the messages of one retry. Keys have no index, so it reads each shard once,
 // and only as far as it must.
@@ -87,6 +113,10 @@ func (c *messageChange) checkOrder(ctx context.Context, touched []Touched) (err 
 		if t.Left != "" || t.Key == "" || keepsPlace(&t.Item) || c.request.reschedules(&t.Item, c.layout.Now) {
 			continue
 		}
+		if among := c.request.Among; among != nil && !c.request.DryRun {
+			t.Order = among.orders.of(&t.Item)
+			continue
+		}
 		if c.order == nil {
 			c.order, err = c.admin.newOrderCheck(ctx, &c.layout)
 		}
@@ -95,6 +125,9 @@ func (c *messageChange) checkOrder(ctx context.Context, touched []Touched) (err 
 		}
 		if err != nil {
 			return fmt.Errorf("look for later messages of the same keys: %w", err)
+		}
+		if c.request.DryRun && t.Order != "" {
+			c.result.Found.orders.add(t)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"context"
 	"maps"
 	"time"
 
@@ -21,6 +22,19 @@ func (r *storeRig[Tx]) orders(want map[string]admin.Order) admin.Counts {
 		r.tb.Fatalf("the orders are %q, want %q", got, want)
 	}
 	return result.Counts
+}
+
+// logReads counts the scans that read the sent messages too.
+type logReads struct {
+	admin.Store
+	n int
+}
+
+func (l *logReads) Scan(ctx context.Context, s admin.Scan) (admin.Window, error) {
+	if !s.Filter.ParkedOnly() {
+		l.n++
+	}
+	return l.Store.Scan(ctx, s)
 }
 
 func adminOvertakenTests[Tx any]() []storeTest[Tx] {
@@ -44,6 +58,23 @@ func adminOvertakenTests[Tx any]() []storeTest[Tx] {
 			}
 			r.acts(admin.Request{Action: admin.Replay, Filter: admin.Filter{Route: "route", Type: "newer"}}, "newer")
 			r.orders(want)
+		}},
+		{name: "a confirmed retry does not search for later messages again", run: func(r *storeRig[Tx]) {
+			r.enqueue(message("a", "overtaken"), message("a", "newer"), message("b", "last"))
+			lease := r.acquire(hold(false))
+			got := r.take(lease, 3)
+			r.settle(lease, failed(got[0]), sent(got[1])[0], failed(got[2]))
+			request := admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route"}, DryRun: true}
+			dry, err := r.admin().Act(r.ctx, request)
+			r.ok("dry run", err)
+
+			request.DryRun, request.Among = false, dry.Found
+			reads := &logReads{Store: r.h.Admin}
+			done, err := admin.New(reads).Act(r.ctx, request)
+			r.ok("retry", err)
+			if done.Changed != 2 || done.Counts.Overtaken != 1 || done.Counts.OutOfOrder != 1 || reads.n > 0 {
+				r.tb.Errorf("after %d reads: %+v", reads.n, done)
+			}
 		}},
 		{name: "a message that blocks its key is overtaken only after a release", run: func(r *storeRig[Tx]) {
 			lease := r.parkHead(2, failHead, hold(true))
