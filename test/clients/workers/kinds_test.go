@@ -29,7 +29,7 @@ func TestFailedBatchIsSplit(t *testing.T) {
 	slow(t)
 	d := postgres(t)
 	d.enqueue(order("a", "1"), order("a", "2"), order("a", "3"))
-	c := ready(t, d.url, billing(object{"batch_size": 10, "route": object{"retry": object{"max_attempts": 1}}}, object{}))
+	c := ready(t, d.url, billing(object{"batch_size": 10, "route": object{"retry": object{"max_attempts": 1}, "on_failure": "release"}}, object{}))
 	for _, step := range [][2]string{{"1 2 3", "permanent"}, {"1", "ok"}, {"2", "error"}, {"3", "ok"}} {
 		batch := c.expect("deliver")
 		if batch.payloads() != step[0] || batch.Messages[0]["last_attempt"] != (len(batch.Messages) == 1) {
