@@ -105,3 +105,25 @@ func TestBothNamesOfARouteWorkTogether(t *testing.T) {
 		}
 	})
 }
+
+// As two names of one route, each of the two destinations would get only some of the messages.
+func TestOnlyOneRouteContinuesAName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{})
+		route := relay.Route{Name: "search", Continue: "default", Topics: []string{"**"}, Publisher: &membroker.Publisher{Broker: membroker.New()}}
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+		time.Sleep(time.Second)
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+
+		route.Name = "billing"
+		second, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{route}})
+		if err == nil {
+			_, err = second.RunOnce(t.Context())
+		}
+		if err == nil || !strings.Contains(err.Error(), `"billing" cannot continue "default"`) || !strings.Contains(err.Error(), "set continue: search") {
+			t.Errorf("the second relay: %v", err)
+		}
+	})
+}

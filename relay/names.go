@@ -26,17 +26,18 @@ func (r *Relay) resolveNames(ctx context.Context) bool {
 		routes = append(routes, routenames.Configured{Name: route.Name, Continue: route.Continue})
 	}
 	for ctx.Err() == nil {
-		var same *routenames.SameRouteError
+		var refused error
 		err := r.backoff.Do(ctx, func() (err error) {
 			ctx, cancel := context.WithTimeout(ctx, acquireTimeout)
 			defer cancel()
-			if r.names, err = routenames.Join(ctx, r.tables, routes); errors.As(err, &same) {
+			if r.names, err = routenames.Join(ctx, r.tables, routes); routenames.IsRefusal(err) {
+				refused = err
 				return nil // the store is healthy
 			}
 			return err
 		})
-		if same != nil {
-			r.refusal = r.refuse(same)
+		if refused != nil {
+			r.refusal = r.refuse(refused)
 			return false
 		}
 		if err == nil {
@@ -53,12 +54,15 @@ func (r *Relay) resolveNames(ctx context.Context) bool {
 }
 
 // refuse adds the remedy to the error.
-func (r *Relay) refuse(same *routenames.SameRouteError) error {
+func (r *Relay) refuse(err error) error {
+	if continued, ok := errors.AsType[*routenames.ContinuedError](err); ok {
+		return fmt.Errorf("relay: %w. To rename it again, set continue: %s. For a separate route, remove continue", err, continued.Current)
+	}
 	fix := "remove continue from the one that is new"
-	if same.Recorded {
+	if same, ok := errors.AsType[*routenames.SameRouteError](err); ok && same.Recorded {
 		fix = "remove any continue to " + same.Earlier + ", and free that name with: " + r.config.Command("route remove "+cmdline.Operand(same.Earlier))
 	}
-	return fmt.Errorf("relay: %w. Keep only one of them. If they are meant to be separate, %s", same, fix)
+	return fmt.Errorf("relay: %w. Keep only one of them. If they are meant to be separate, %s", err, fix)
 }
 
 // logNames logs which routes have other names.

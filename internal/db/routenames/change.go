@@ -2,6 +2,7 @@ package routenames
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -51,8 +52,24 @@ func (e *SameRouteError) Error() string {
 	return fmt.Sprintf("%q and %q are two names of one route, because of a rename with continue", e.Earlier, e.Other)
 }
 
-// Join records the names of a relay's routes, and returns all names. It writes only what is new. After a *SameRouteError,
-// nothing has changed.
+// ContinuedError means that a new route continues an earlier name of the route Current. That may be meant as a split, and
+// as two names of one route, each part would get only some of the messages.
+type ContinuedError struct {
+	Configured
+	Current string
+}
+
+func (e *ContinuedError) Error() string {
+	return fmt.Sprintf("%q cannot continue %q, because that route is now called %q", e.Name, e.Continue, e.Current)
+}
+
+// IsRefusal reports whether Join has refused the routes, so that another try cannot succeed.
+func IsRefusal(err error) bool {
+	return errors.As(err, new(*SameRouteError)) || errors.As(err, new(*ContinuedError))
+}
+
+// Join records the names of a relay's routes, and returns all names. It writes only what is new. After a refusal, nothing
+// has changed.
 func Join(ctx context.Context, t coverage.Tables, routes []Configured) (Names, error) {
 	n, changed, err := preview(ctx, t, routes)
 	if err != nil || !changed {
@@ -88,7 +105,9 @@ func preview(ctx context.Context, r coverage.Reader, routes []Configured) (n Nam
 	before := n.encode()
 	for _, route := range routes {
 		if route.Continue != "" {
-			n.rename(route.Continue, route.Name)
+			if err := n.rename(route.Continue, route.Name); err != nil {
+				return Names{}, false, err
+			}
 		}
 		if n.Stored(route.Name) != route.Name {
 			n.record(route.Name)
@@ -128,7 +147,7 @@ func (n *Names) record(name string) *Route {
 }
 
 // rename applies the setting continue.
-func (n *Names) rename(from, to string) {
+func (n *Names) rename(from, to string) error {
 	own, old := n.named(to), n.named(from)
 	hasBegun, oldHasBegun := n.begun[n.Stored(to)], n.begun[n.Stored(from)]
 	switch {
@@ -140,12 +159,15 @@ func (n *Names) rename(from, to string) {
 	case own != nil && !oldHasBegun && own.usesInbox(from): // an operator has freed the old name
 	case hasBegun: // an older relay has moved the route, or an operator has removed the old one
 		n.absorb(n.record(to), n.record(from))
+	case old != nil && old.Name != from:
+		return &ContinuedError{Configured{Name: to, Continue: from}, old.Name}
 	default:
 		r, inbox := n.record(from), n.Stored(to)
 		n.drop(to)
 		r.addInboxes(inbox)
 		r.setName(to)
 	}
+	return nil
 }
 
 // absorb gives a route the names and inboxes of one that has no cursor.

@@ -83,7 +83,7 @@ func TestWhereANameLeads(t *testing.T) {
 		"the first name after two renames":     {"a b<a c<b a", "c a b c"},
 		"the second name after two renames":    {"a b<a c<b b<a", "c a b c"},
 		"a rename back":                        {"a b<a a<b b", "a a b"},
-		"another rename after a rollback":      {"a b<a a c<a", "c a b c"},
+		"another rename after a rollback":      {"a b<a a c<b", "c a b c"},
 		"both names have begun":                {"a b b<a", "b b"},
 		"continue was forgotten at first":      {"a b -b b<a", "b a b"},
 		"a freed stored name is taken":         {"a b<a !a a", "a a#2"},
@@ -120,15 +120,24 @@ func TestOnlyANewNameIsWritten(t *testing.T) {
 
 func TestTwoNamesOfOneRouteAreRefused(t *testing.T) {
 	for routes, want := range map[string]SameRouteError{
-		"b a":     {Earlier: "a", Other: "b", Recorded: true},
-		"a b":     {Earlier: "a", Other: "b", Recorded: true},
-		"a c<b":   {Earlier: "a", Other: "c"},
-		"y<x z<x": {Earlier: "y", Other: "z"},
+		"b a":   {Earlier: "a", Other: "b", Recorded: true},
+		"a b":   {Earlier: "a", Other: "b", Recorded: true},
+		"a c<b": {Earlier: "a", Other: "c"},
 	} {
 		var s store
 		s.play(t, "a x b<a")
 		_, err := Join(t.Context(), &s, configured(strings.Fields(routes)...))
 		if got, _ := errors.AsType[*SameRouteError](err); got == nil || *got != want || s.writes != 1 {
+			t.Errorf("%s: %v, after %d writes", routes, err, s.writes)
+		}
+	}
+}
+
+func TestANameIsContinuedOnlyOnce(t *testing.T) {
+	for _, routes := range []string{"c<a", "y<x z<x"} {
+		var s store
+		s.play(t, "a x b<a")
+		if _, err := Join(t.Context(), &s, configured(strings.Fields(routes)...)); !errors.As(err, new(*ContinuedError)) || s.writes != 1 {
 			t.Errorf("%s: %v, after %d writes", routes, err, s.writes)
 		}
 	}
