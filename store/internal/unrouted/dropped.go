@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/internal/text/storefindings"
 	"github.com/postrider/postrider/outbox"
 )
@@ -37,10 +38,12 @@ func (d dropped) count(ctx context.Context, r coverage.Reader, shard *coverage.S
 	return err
 }
 
-func (d dropped) findings(route string) (all []admin.Finding) {
+func (d dropped) findings(route string, names routenames.Names) (all []admin.Finding) {
 	for _, topic := range slices.Sorted(maps.Keys(d[route])) {
 		t := d[route][topic]
-		all = append(all, storefindings.Scheduled(route, topic, t.heir, t.messages))
+		f := storefindings.Scheduled(names.Current(route), topic, names.Current(t.heir), t.messages)
+		f.Route = route // package admin translates it, but not the advice
+		all = append(all, f)
 	}
 	return all
 }
