@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/adopt"
 	"github.com/postrider/postrider/program/internal/display"
@@ -163,7 +164,11 @@ func (a *adoption) switchOver(ctx context.Context, t *adopt.Table) error {
 }
 
 func (a *adoption) undo(ctx context.Context, t *adopt.Table) error {
-	route := t.Adopted.Route
+	names, err := routenames.Read(ctx, pgstore.Coverage(a.DB, a.Schema))
+	if err != nil {
+		return err
+	}
+	route := names.Current(t.Adopted.Route) // its first name may mean another route now
 	switch {
 	case a.flags.Yes:
 	case t.Adopted.Stage == adopted.Overlap:

@@ -22,6 +22,7 @@ import (
 	"github.com/postrider/postrider/internal/db/pginbox"
 	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/internal/db/pgurl"
+	"github.com/postrider/postrider/internal/db/routenames"
 	"github.com/postrider/postrider/internal/transport/netconn"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pglogin"
@@ -286,14 +287,22 @@ func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
 	for route, fault := range broken {
 		logger.Error("changes of the captured table may have no message", "route", route, "problem", fault, "fix", "to see the repair, run "+p.config.Command("status"))
 	}
+	if len(tables) == 0 {
+		return
+	}
+	names, _ := routenames.Read(ctx, pgstore.Coverage(p.db(), p.Schema)) // the relay reports an error
 	routes := p.config.Routes
 	for _, t := range tables {
 		if fault, _ := t.Check(ctx, p.db()); fault.Why != "" { // a single run ends before the relay's own check
 			logger.Error("rows of the adopted table are not sent, or are sent incomplete", "route", t.Route, "problem", fault.String(), "fix", "to see the repair, run "+p.config.Command("status"))
 		}
-		if i := slices.IndexFunc(routes, func(r config.Route) bool { return r.Name != t.Route && slices.Contains(r.Topics, "**") }); i >= 0 {
+		takesRows := func(r config.Route) bool {
+			isOwn := names.Stored(r.Name) == t.Route || names.Stored(r.Continue) == t.Route // the relay has yet to record a rename
+			return !isOwn && slices.Contains(r.Topics, "**")
+		}
+		if i := slices.IndexFunc(routes, takesRows); i >= 0 {
 			logger.Warn("route also sends the rows of a table that was adopted for another route", "route", routes[i].Name, "table", t.Source,
-				"fix", "if that is not intended, use --route "+t.Route+", or give each route its own topics in a configuration file")
+				"fix", "if that is not intended, use --route "+names.Current(t.Route)+", or give each route its own topics in a configuration file")
 		}
 	}
 }
