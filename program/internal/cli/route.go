@@ -190,10 +190,14 @@ func loss(r *admin.RouteStatus) []string {
 		}
 		parts = append(parts, phrase.Number(c.Count)+more+" "+string(c.State))
 	}
-	return []string{
+	lines := []string{
 		"The route will not send its unsent messages (" + strings.Join(parts, ", ") + "). Other routes do not change.",
 		"This cannot be undone: a new route with this name starts at the oldest stored message.",
 	}
+	if len(r.EarlierNames) > 0 {
+		lines = append(lines, "It is the same route as "+display.Safe(phrase.List(r.EarlierNames))+". If you have rolled the rename back, do not remove it.")
+	}
+	return lines
 }
 
 type auditCommand struct {

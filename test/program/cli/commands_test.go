@@ -109,6 +109,7 @@ func TestListAndRelayPrintCommandsThatRun(t *testing.T) {
 	if list := s.run("route", "list"); !strings.Contains(list, "new (was shop)") || !strings.Contains(s.run("status"), "PAUSED") {
 		t.Errorf("the renamed route is not listed with both names, or not paused:\n%s", list)
 	}
+	world{}.run(t, "route", "remove", "new", "--db", s.db).wantExit(2, "It is the same route as shop")
 	p.signal(syscall.SIGTERM)
 	p.wantExit(0)
 }
