@@ -81,7 +81,7 @@ test('a stored error begins with the cause, and is the same for each customer', 
   await transaction(pool, async (tx) => {
     for (const name of Object.keys(cases)) for (const id of customers) await orders.enqueue(tx, name, { id });
   });
-  const bill = orders.handleWithoutTx('billing', async ({ key, data }) => cases[key][0](data.id), { maxAttempts: 1 });
+  const bill = orders.handleWithoutTx('billing', async ({ key, data }) => cases[key][0](data.id), { maxAttempts: 1, onFailure: 'release' });
   const worker = await work({ databaseUrl: url, pool, handlers: [bill], log() {} });
   const failed = await until(async () => {
     const { messages } = JSON.parse(await cli(url, 'list', '--state', 'failed', '--limit', '100', '--json'));

@@ -229,7 +229,7 @@ test('a batch isolates messages that fail or cannot be decoded, and keeps the or
   const handler = lines.handleBatch('lines', async (tx, messages) => {
     for (const m of messages) await effect(tx, m);
     if (messages.some(({ data }) => data === 'poison')) throw new PermanentError('poisoned');
-  }, { maxAttempts: 1, concurrency: 1 });
+  }, { maxAttempts: 1, concurrency: 1, onFailure: 'release' });
   await start(t, [handler], { log: ({ message, fields }) => logged.push(`${message}: ${fields.error}`) });
   await expect('lines', ['a', 'b', 'c']);
   await listed('lines', 'failed', /poisoned/);

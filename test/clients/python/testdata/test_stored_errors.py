@@ -131,7 +131,7 @@ class StoredErrors(unittest.TestCase):
                 for street in CUSTOMERS:
                     topic.enqueue(connections["admin"], name, {"street": street})
 
-        @topic.handle_without_tx("addresses", max_attempts=1)
+        @topic.handle_without_tx("addresses", max_attempts=1, on_failure="release")
         def handler(message):
             CASES[message.key][0](message.data["street"])
 

@@ -103,7 +103,7 @@ class Worker(logging.Handler):
         self.send(*self.steps)
         logging.getLogger("postrider").setLevel(logging.INFO)
         logging.getLogger("postrider").addHandler(self)
-        route = {"retry": {"max_attempts": 2, "initial": SOON}}
+        route = {"retry": {"max_attempts": 2, "initial": SOON}, "on_failure": "release"}
         given = {"name": self.name, "topics": [self.name], "database_url": URL, "route": route, **self.options}
         run = (lambda given: asyncio.run(self.run_async(given))) if "async" in self.kind else self.run
         self.done = ThreadPoolExecutor().submit(run, given)
