@@ -79,10 +79,15 @@ func (c *Cursor) ArrangeKeys(ctx context.Context, r *Request, keys Keys) (rejoin
 	return rejoined, c.recallRemoved(ctx, r, keys)
 }
 
-// recallRemoved keeps a removed topic's messages from closing their keys until their next attempt.
+// recallRemoved keeps a removed topic's messages from closing their keys until their next attempt. With
+// Request.KeepsKeys, they may until the grace period has ended.
 func (c *Cursor) recallRemoved(ctx context.Context, r *Request, keys Keys) error {
-	mayHaveRemoved := !topics.Covers(r.Ordered, c.Topics) || c.Former() != nil
-	if r.KeepsKeys || !mayHaveRemoved {
+	ordered := r.Ordered
+	if r.KeepsKeys {
+		ordered = c.Topics
+	}
+	mayHaveRemoved := !topics.Covers(ordered, c.Topics) || c.Former() != nil
+	if !mayHaveRemoved {
 		return nil
 	}
 	closing, err := keys.ClosingTopics(ctx)
@@ -90,7 +95,7 @@ func (c *Cursor) recallRemoved(ctx context.Context, r *Request, keys Keys) error
 		return err
 	}
 	for _, topic := range closing {
-		if topics.Match(r.Ordered, topic) {
+		if topics.Match(ordered, topic) {
 			continue
 		}
 		if err := keys.Recall(ctx, topic); err != nil {
