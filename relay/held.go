@@ -94,6 +94,7 @@ func (r *route) logHeld(h heldKeys) {
 	command, route := r.relay.config.Command, cmdline.Flag("route", r.Name)
 	r.log.Error("failed messages block their keys; later messages of those keys wait until you act",
 		"keys", h.keys, "waiting", h.messages, "shard", h.shard, "seq", h.seq,
-		"fix", "to see the keys and errors, run "+command("keys "+route)+"; fix the cause, then keep the key's order with "+
-			command(fmt.Sprintf("retry %d/%d %s", h.shard, h.seq, route))+"; release or discard in place of retry sends the later messages first")
+		"see", command("keys "+route), // apart from the fix: redaction hides everything between two URLs of one value
+		"fix", "fix the cause, then keep the key's order with "+command(fmt.Sprintf("retry %d/%d %s", h.shard, h.seq, route))+
+			"; release or discard in place of retry sends the later messages first")
 }
