@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -109,6 +110,7 @@ func (s *Status) useCurrentNames(names routenames.Names) {
 			}
 		}
 		r.Name, r.EarlierNames = names.Current(r.Name), names.Earlier(r.Name)
+		r.renameHandler()
 	}
 	slices.SortFunc(s.Routes, func(a, b RouteStatus) int { return cmp.Compare(a.Name, b.Name) })
 	for _, relay := range s.Relays {
@@ -120,6 +122,26 @@ func (s *Status) useCurrentNames(names routenames.Names) {
 	rename(names, s.Unrouted, func(u *Unrouted) *string { return &u.Route })
 	rename(names, s.Log, func(p *LogProblem) *string { return &p.Route })
 	rename(names, s.Found, func(f *Finding) *string { return &f.Route })
+}
+
+// renameHandler gives a renamed handler one destination, whichever of its names each worker has.
+func (r *RouteStatus) renameHandler() {
+	rename := func(to *string) {
+		if name, isHandler := strings.CutPrefix(*to, "handler:"); isHandler && slices.Contains(r.EarlierNames, name) {
+			*to = "handler:" + r.Name
+		}
+	}
+	for i := range r.Shards {
+		rename(&r.Shards[i].To)
+	}
+	for i := range r.Traffic {
+		rename(&r.Traffic[i].To)
+	}
+	for i := range r.Destinations {
+		rename(&r.Destinations[i])
+	}
+	slices.Sort(r.Destinations)
+	r.Destinations = slices.Compact(r.Destinations)
 }
 
 // servedAs is the name that a relay has for a route.

@@ -51,6 +51,10 @@ func renameBilling(v variant, db *database, old *worker) (updated *worker) {
 	handled := message("billing", "b", insert)
 	db.enqueue(handled)
 	db.awaitSent("billing", 2)
+	eventually(db.t, "both names are one destination", func() error {
+		status := db.operate("status")
+		return programs.Unless(!strings.Contains(status, "handler:billing"), "status says\n%s", status)
+	})
 	old.stop()
 
 	latest := message("billing", "c", insert)
