@@ -37,7 +37,7 @@ func (r routeCheck) failed() []Finding {
 	default:
 		f.advise(
 			r.command("list", "--state failed", "shows the messages and their errors"),
-			r.command("retry", "", "after you have fixed the cause"),
+			r.command("retry", "", "after you have fixed the cause: one with a key may overwrite newer data, which --dry-run tells"),
 			r.command("discard", "--state failed", "instead, if nobody needs them: they are never sent"))
 	}
 	return []Finding{f}

@@ -173,7 +173,8 @@ func (c *routeRemove) Run(p *process, ctx context.Context) error {
 			}{c.Route, removed})
 		}
 		if removed.FreedFrom != "" {
-			return printLines(p.Stdout, fmt.Sprintf("the name %s is free. Route %s is unchanged.", display.Safe(c.Route), display.Safe(removed.FreedFrom)))
+			return printLines(p.Stdout, fmt.Sprintf("the name %s is free. Route %s is unchanged.", display.Safe(c.Route), display.Safe(removed.FreedFrom)),
+				"A relay or worker that starts with the free name, as after a rollback, begins a new route and repeats all stored messages.")
 		}
 		return printLines(p.Stdout, fmt.Sprintf("route %s removed. It had about %s and %s, which it will not send.",
 			display.Safe(c.Route), phrase.Count(int(removed.Pending), "pending message"), phrase.Count(int(removed.Parked), "parked message")))
