@@ -18,6 +18,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/telemetry"
@@ -37,6 +38,9 @@ type prefetchFixture struct {
 	sent    int            // messages enqueued
 }
 
+// noDatabase panics if it is used.
+type noDatabase struct{ database.Database }
+
 func withPrefetch(t *testing.T, test func(f *prefetchFixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		in, out := io.Pipe()
@@ -49,7 +53,7 @@ func withPrefetch(t *testing.T, test func(f *prefetchFixture)) {
 			parent: f.parent, log: slog.New(slog.DiscardHandler), start: start{Prefetch: true, Progress: true, Handlers: []handler{{Name: "billing"}}},
 			config: &config.Config{Routes: []config.Route{{Name: "billing", Concurrency: 2}}},
 		}
-		publisher := f.timings.Publisher("billing", w.publishers(nil, nil)[0])
+		publisher := f.timings.Publisher("billing", w.publishers(noDatabase{}, nil)[0])
 		route := relay.Route{Name: "billing", Topics: []string{"orders"}, Concurrency: 2, Publisher: publisher}
 		var err error
 		if f.relay, err = relay.New(relay.Config{Store: f.store, Logger: w.log, Routes: []relay.Route{route}}); err != nil {

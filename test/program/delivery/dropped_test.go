@@ -20,7 +20,7 @@ const longLease = "--lease 10m "
 
 func TestARemovedTopicBlocksNoKey(t *testing.T) {
 	each(t, func(d *deployment.Deployment) {
-		d.RouteSettings = ", retry: {initial: 1h}"
+		d.RouteSettings = ", retry: {initial: 1h}, on_failure: release"
 		wide := longLease + d.Config("notify: mail, sms")
 		d.Answer(func(m outbox.Message) int {
 			if m.Topic == "sms" {
@@ -76,7 +76,7 @@ func advice(d *deployment.Deployment, verb, comment string) string {
 // dropOnNotify leaves sms messages failed on the route notify, as the end of a grace period does. The route
 // texts has sent the newer 2n of them, and has read past the older n.
 func dropOnNotify(d *deployment.Deployment, startsNow bool) (after string) {
-	d.RouteSettings = ", start: now, retry: {max_attempts: 1}"
+	d.RouteSettings = ", start: now, retry: {max_attempts: 1}, on_failure: release"
 	before := []string{"notify: mail, sms", "texts: push"}
 	if startsNow {
 		before = before[:1]
