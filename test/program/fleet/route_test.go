@@ -58,33 +58,37 @@ func TestStdoutLeavesAFleetThatSends(t *testing.T) {
 	r.flows("afterwards", r.names...)
 }
 
-// --to leaves a database whose route it would change to the others. It ends if none is left.
+// narrow gives the route a single topic in the settings, and records that in some databases.
+func (r *rig) narrow(names ...string) {
+	settings, err := os.ReadFile(r.settings)
+	must(r.t, err)
+	must(r.t, os.WriteFile(r.settings, []byte(strings.Replace(string(settings), "topics: ['**']", "topics: [load]", 1)), 0o644))
+	for _, name := range names {
+		p := r.relay("--db", name)
+		p.shows(r.t, "/metrics", `postrider_shards_held{route="all"} 4`)
+		p.Stop()
+	}
+}
+
+// --to leaves a database whose route it would change to the others.
 func TestToInAFleet(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, 2*time.Second)
-	settings, err := os.ReadFile(r.settings)
-	must(t, err)
-	must(t, os.WriteFile(r.settings, []byte(strings.Replace(string(settings), "topics: ['**']", "topics: [load]", 1)), 0o644))
-	narrow := func(name string) {
-		p := r.relay("--db", name)
-		p.shows(t, "/metrics", `postrider_shards_held{route="all"} 4`)
-		p.Stop()
-	}
-	narrow(r.names[1])
+	r.narrow(r.names[1])
 	first := r.withTo(r.to)
 	first.shows(t, "/readyz", fmt.Sprintf("database %s: refused: --to would change route all", r.names[1]))
 	r.flows("beside", r.names[0])
 	if first.Ended() {
 		t.Fatal("the relay has ended, although a database is left")
 	}
-	narrowed := r.relay()
+	r.relay()
 	r.flows("by the other", r.names[1])
-	narrowed.Stop()
-	if first.Terminate() != 0 { // the other may have taken the last database too, and recorded its topics there
-		first.refuses(t, "database "+r.names[0]+": refused")
-	}
+}
 
-	narrow(r.names[0])
+func TestToEndsIfItWouldChangeEveryDatabase(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 2, 2*time.Second)
+	r.narrow(r.names...)
 	r.withTo(r.to).refuses(t, "all topics instead of load")
 	r.withTo(r.to, "--change-route")
 	r.flows("changed", r.names...)
