@@ -20,7 +20,7 @@ func TestSlowHandlerOnSQLiteSpendsAttempts(t *testing.T) {
 	t.Cleanup(func() { must(t, store.Close()) })
 	records := sqlitestore.Inbox{DB: store.DB()}
 	must(t, records.InTx(t.Context(), func(tx *sql.Tx) error {
-		return outbox.NewWriter(sqlitestore.SQL{}).Enqueue(t.Context(), tx, outbox.Message{Topic: "orders", Key: "k", Type: "slow"}, outbox.Message{Topic: "orders", Key: "k"})
+		return outbox.NewWriter(sqlitestore.SQL{}).Enqueue(t.Context(), tx, outbox.Message{Topic: "orders", Key: "a", Type: "slow"}, outbox.Message{Topic: "orders", Key: "b"})
 	}))
 	p := inbox.New(records, "billing", inbox.Options{}).Publisher(func(ctx context.Context, _ *sql.Tx, m outbox.Message) error {
 		if m.Type == "slow" {
