@@ -60,7 +60,7 @@ func child(ctx context.Context) error {
 	r, err := relay.New(relay.Config{
 		Store: store, Lease: time.Second,
 		Routes: []relay.Route{{
-			Name: "r", Topics: []string{"**"}, Publisher: lines{sink},
+			Name: "r", Topics: []string{"**"}, Publisher: lines{sink}, OnFailure: relay.Release,
 			Retry: relay.RetryPolicy{MaxAttempts: attempts, Initial: 10 * time.Millisecond},
 		}},
 	})
