@@ -1,9 +1,11 @@
 package relay_test
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -119,16 +121,22 @@ func TestABlockedKeyDoesNotCountAgainstTheLimitOfParkedMessages(t *testing.T) {
 	withNeighbour(t, "its destination was unavailable", func(n *neighbourhood) {
 		n.config.Limits.ParkedPending = 1500
 		n.toQueues()
-		n.noisy = refuseWith(errUnavailable)
+		var isPermanent atomic.Bool
+		n.noisy = func(context.Context, outbox.Message) error {
+			if isPermanent.Load() {
+				return outbox.Permanent(errTest)
+			}
+			return errUnavailable
+		}
 		n.burst(1000, ofTopic("q1"), func(m *outbox.Message) { m.Key = fmt.Sprint(n.enqueued % 10) })
 		n.start()
 		time.Sleep(5 * time.Second)
-		n.noisy = refuseWith(outbox.Permanent(errTest))
+		isPermanent.Store(true)
 		time.Sleep(time.Minute)
 		n.burst(2000, ofTopic("q1"), func(m *outbox.Message) { m.Key = fmt.Sprint(n.enqueued % 10) })
 		time.Sleep(5 * time.Second)
 
-		n.noisy = refuseWith(errUnavailable)
+		isPermanent.Store(false)
 		n.burst(1000, ofTopic("q1"))
 		time.Sleep(5 * time.Second)
 		n.wantQuietWithin(3*receiverTime, ofTopic("q2"))
