@@ -38,6 +38,7 @@ const (
 	ruleRunning    rule = "running"     // 13: a deploy neither cancels nor repeats a running call
 	ruleResult     rule = "result"      // 13: a call that ends within the drain has its result recorded
 	ruleDiscard    rule = "discard"     // 13: a discard cancels a running call
+	ruleFailover   rule = "failover"    // 13: a call whose transaction is lost does not wait on its dead connection
 	ruleKey        rule = "key"         // 4, 13: a key stays closed until its call has ended
 	// Progress.
 	ruleStalled rule = "stalled" // 1, 5: if one relay can send, everything arrives

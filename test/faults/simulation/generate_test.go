@@ -94,6 +94,7 @@ func generate(seed int64) plan {
 	}
 	p.Steps = append(p.Steps, generatePrefetch(r, &p)...)
 	p.Steps = append(p.Steps, generateHandover(r, &p)...)
+	p.Steps = append(p.Steps, generateFailover(r, &p)...)
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
 }

@@ -65,12 +65,13 @@ type event interface{ run(*world) }
 // route is one version of a route's configuration. Routes are identified by their index in the plan,
 // because a deploy can rename them.
 type route struct {
-	Settings   relay.Route // without a Publisher
-	Mode       mode
-	BatchSize  int  // only the mode handler uses it
-	ExtraCalls int  // likewise; see prefetcher
-	Off        bool // relays do not serve it
-	Receiver   receiver
+	Settings     relay.Route // without a Publisher
+	Mode         mode
+	BatchSize    int  // only the mode handler uses it
+	ExtraCalls   int  // likewise; see prefetcher
+	Transactions bool // likewise: each call has one
+	Off          bool // relays do not serve it
+	Receiver     receiver
 }
 
 // takes does not use relay.Matcher, so that the checker shares no code with the relay.

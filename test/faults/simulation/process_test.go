@@ -169,6 +169,12 @@ func (p *process) fault(length time.Duration) {
 	p.faults = append(p.faults, span{p.w.now(), p.w.now() + length})
 }
 
+// cut records the loss of a connection. It needs the world's mutex.
+func (p *process) cut() {
+	p.fault(0)
+	p.cuts = append(p.cuts, p.w.now())
+}
+
 // disable records a fault that keeps the process from the store. It needs the world's mutex.
 func (p *process) disable(length time.Duration) {
 	p.fault(length)

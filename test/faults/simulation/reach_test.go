@@ -77,6 +77,7 @@ var fallbacks = []situation{
 	{"an outage without messages", logged("no messages are left")},
 	{"a yield", (*world).yielded},
 	{"a lost lease", logged("lease lost")},
+	{"a transaction that a failover has ended", noted("LostTransaction")},
 	{"a revoked lease", (*world).hasRevokedLease},
 	{"a lapsed lease under a call", logged("could not renew its lease in time")},
 	{"a stop with unrecorded messages", logged("stopped before all results were recorded")},

@@ -37,7 +37,8 @@ func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) [
 		w.crash(p.p)
 	}
 	// A call that a freeze interrupts still arrives afterwards, whatever its context says by then.
-	timedOut := !backoff.Pause(ctx, w.scale(takes))
+	began := w.now()
+	timedOut := !backoff.Pause(ctx, w.scale(takes)) || p.awaitLostTransaction(ctx, began)
 	if !p.p.alive() {
 		p.end(requests, crashed)
 		return slices.Repeat([]outbox.Result{{Err: unreachable.err()}}, len(msgs))

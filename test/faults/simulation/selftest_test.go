@@ -114,6 +114,10 @@ var falsifiedBacklogs = []struct {
 		d := &first.on[0]
 		d.actions = []*action{{span: span{d.first.leftAt, d.first.leftAt}, kind: admin.Discard}}
 	}},
+	{"ignored failover", ruleFailover, plan{Routes: []route{{Settings: plain[0].Settings, Mode: handler, Transactions: true}}, Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 1, Takes: 20 * time.Second}},
+		{5 * time.Second, failover{}},
+	}}, func(first, _ *message) { first.on[0].attempts[0].to += time.Minute }},
 	{"open key", ruleKey, oneLeftCall, func(first, last *message) { last.on[0].first.from = first.on[0].first.leftAt }},
 	{"late handover", ruleJoin, oneLeftCall, func(first, last *message) {
 		first.on[0].first.by.serving.to = time.Second

@@ -57,10 +57,7 @@ func (p *process) travel(ctx context.Context, kind statement, committed bool) er
 	takes := rand.N(w.scale(w.plan.Latency) + 1)
 	switch w.takeInterruption(kind, committed) {
 	case cut:
-		w.locked(func() {
-			p.fault(0)
-			p.cuts = append(p.cuts, w.now())
-		})
+		w.locked(p.cut)
 		return errNoConnection
 	case sigkill:
 		w.crash(p)
