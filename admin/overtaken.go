@@ -59,8 +59,8 @@ func (f foundOrders) of(m *Item) Order {
 	return ""
 }
 
-// orderCheck finds the Order of the messages of one retry. Keys have no index, so it reads each shard once,
-// and only as far as it must.
+// orderCheck finds the Order of the messages of one retry. Keys have no index, so it reads each shard at most
+// twice, and only as far as it must.
 type orderCheck struct {
 	admin     *Admin
 	now       time.Time
@@ -73,11 +73,16 @@ type orderCheck struct {
 // laterMessages is what has been read of one shard of a route.
 type laterMessages struct {
 	at           foundIn
+	onlyKey      *string // nil: all keys
 	upTo         int64
 	look, looked int
 	// lastGap is the end of the last window in which a number has no message.
 	lastGap int64
 	keys    map[string]laterOfKey
+}
+
+func newLaterMessages(at foundIn, onlyKey *string) laterMessages {
+	return laterMessages{at: at, onlyKey: onlyKey, look: firstLaterLook, keys: map[string]laterOfKey{}}
 }
 
 // laterOfKey has the last sent and the last unsent message of a key.
@@ -175,8 +180,11 @@ func (c *orderCheck) of(ctx context.Context, m *Item) (Order, error) {
 		return "", nil
 	}
 	l, tail := &c.later, c.tails[m.Shard]
-	if at := (foundIn{m.Route, m.Shard}); l.keys == nil || l.at != at {
-		*l = laterMessages{at: at, look: firstLaterLook, keys: map[string]laterOfKey{}}
+	switch at := (foundIn{m.Route, m.Shard}); {
+	case l.keys == nil || l.at != at: // the store finds one key's messages much faster than it returns all
+		*l = newLaterMessages(at, new(m.Key))
+	case l.onlyKey != nil && *l.onlyKey != m.Key:
+		*l = newLaterMessages(at, nil)
 	}
 	l.upTo = max(l.upTo, m.Seq)
 	for !l.keys[m.Key].sent.follows(m) && l.upTo < tail && l.looked < laterLook {
@@ -198,7 +206,9 @@ func (c *orderCheck) of(ctx context.Context, m *Item) (Order, error) {
 
 // read reads the next window.
 func (l *laterMessages) read(ctx context.Context, store Store, tail int64) error {
-	w, err := store.Scan(ctx, Scan{Route: l.at.route, Shard: l.at.shard, After: l.upTo, UpTo: tail, Look: l.look, Limit: l.look})
+	w, err := store.Scan(ctx, Scan{
+		Route: l.at.route, Shard: l.at.shard, After: l.upTo, UpTo: tail, Filter: Filter{Key: l.onlyKey}, Look: l.look, Limit: l.look,
+	})
 	if err != nil {
 		return err
 	}
