@@ -130,6 +130,18 @@ describe('a handler that leaves something open fails, and the next message runs'
     assert.match(errors.join(), /took longer than 2s/);
   });
 
+  test('it throws the outage of another database', async (t) => {
+    let calls = 0;
+    async function failOnce(tx) {
+      if (calls++ > 0) return;
+      await open(tx);
+      throw new Error('timeout exceeded when trying to connect');
+    }
+    const options = { maxAttempts: 100, backoff: { initialSeconds: 0.1, maxSeconds: 0.1 } };
+    const { effects } = await handle(t, 'outage', connect(), failOnce, options);
+    assert.deepEqual(effects, ['first', 'second']);
+  });
+
   test('a statement that is only slow still commits', async (t) => {
     const d = connect();
     const slow = async (tx) => void tx.query(isMysql ? 'SELECT sleep(5)' : 'SELECT pg_sleep(5)');
