@@ -147,27 +147,27 @@ func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, 
 		attempts = append(attempts, attempt)
 	}
 	err := publish(contract.WithAttempts(t.Context(), attempts), r.Route, msgs...)
-	switch {
-	case err == nil:
-		for _, p := range batch {
-			r.finish(p)
-			if r.skips == nil || !r.skips(p.Message) {
-				out.sent[r.Name] = append(out.sent[r.Name], p.Message)
-			}
-		}
-	case len(batch) > 1 && !errors.Is(err, contract.ErrIncomplete):
+	incomplete, isIncomplete := errors.AsType[*contract.IncompleteBatch](err)
+	if err != nil && len(batch) > 1 && !isIncomplete {
 		for _, p := range batch {
 			r.deliver([]*pendingMessage{p}, blocked, out)
 		}
 		if !out.retries && outbox.SnoozeDelay(err) == 0 {
 			t.Fatalf("outboxtest: a batch of %d messages failed, although none failed alone: %s", len(batch), withStack(err))
 		}
-	default:
-		for _, p := range batch {
-			r.refused(p, err, out)
-			if p.state != finished {
-				r.block(blocked, p)
+		return
+	}
+	for _, p := range batch {
+		if err == nil || isIncomplete && !incomplete.Take(p.ID) {
+			r.finish(p)
+			if r.skips == nil || !r.skips(p.Message) {
+				out.sent[r.Name] = append(out.sent[r.Name], p.Message)
 			}
+			continue
+		}
+		r.refused(p, err, out)
+		if p.state != finished {
+			r.block(blocked, p)
 		}
 	}
 }

@@ -16,12 +16,12 @@ import (
 // the call was cancelled or is overdue. A context's own error has outbox.ClassUnavailable. Requires route.mu.
 func (d *destination) classify(c *call, results []outbox.Result, now time.Time) {
 	r, q, w := d.r, c.queue, c.queue.w
-	switch err := r.batchError(c, results); {
-	case errors.Is(err, contract.ErrIncomplete):
-		d.failBatch(c, err, now)
-		return
-	case err != nil:
-		d.split(c, err)
+	if err := r.batchError(c, results); err != nil {
+		if incomplete, ok := errors.AsType[*contract.IncompleteBatch](err); ok {
+			d.failBatch(c, incomplete, now)
+		} else {
+			d.split(c, err)
+		}
 		return
 	}
 	isProbe := d.health.IsCurrent(c.probe) // of the present outage

@@ -215,17 +215,34 @@ func TestBatchStaysWithinABurstOfTheRate(t *testing.T) {
 	})
 }
 
-func TestBatchThatCommitsHalfwayFailsWhole(t *testing.T) {
-	for onFailure, want := range map[relay.OnFailure]string{
-		relay.Hold:    "1 failed, 2 failed, 3 failed, 4 failed, 5 blocked, 6 blocked",
-		relay.Release: "1 failed, 2 failed, 3 failed, 4 failed",
+// The odd numbers have one key, and the even ones another. The first batch has four messages.
+func TestBatchThatCommitsHalfwayFailsWhatItWasGiven(t *testing.T) {
+	for _, c := range []struct {
+		onFailure relay.OnFailure
+		given     []int
+		want      string
+	}{
+		{relay.Hold, []int{1, 2, 3, 4}, "1 failed, 2 failed, 3 failed, 4 failed, 5 blocked, 6 blocked"},
+		{relay.Hold, []int{1}, "1 failed, 5 blocked"},
+		{relay.Hold, []int{4}, "4 failed, 6 blocked"},
+		{relay.Release, []int{1, 2, 3, 4}, "1 failed, 2 failed, 3 failed, 4 failed"},
+		{relay.Release, []int{1, 4}, "1 failed, 4 failed"},
 	} {
 		withBatchHandler(t, 4, func(f *batchFixture) {
-			f.route.Concurrency, f.route.OnFailure = 1, onFailure
-			f.onNumber(3, func(context.Context) error { return outbox.Permanent(contract.ErrIncomplete) })
+			f.route.Concurrency, f.route.OnFailure = 1, c.onFailure
+			f.handle = func(_ context.Context, msgs []outbox.Message) error {
+				if !hasNumber(msgs, 1) {
+					return nil
+				}
+				incomplete := &contract.IncompleteBatch{Err: outbox.Permanent(contract.ErrIncomplete)}
+				for _, number := range c.given {
+					incomplete.Given = append(incomplete.Given, msgs[number-1].ID)
+				}
+				return incomplete
+			}
 			f.enqueue(6, 2)
 			f.runFor(time.Minute)
-			f.wantParked(want)
+			f.wantParked(c.want)
 			if sizes := sizesOf(f.callsWith(1)); !slices.Equal(sizes, []int{4}) {
 				f.Errorf("the first message was in batches of %v", sizes)
 			}

@@ -38,7 +38,7 @@ func (w *worker) inheritHeld() {
 	}
 	w.spill.listParked(outbox.StateFailed, DefaultParkedPending, func(row contract.ParkedRow) {
 		if c := w.order.closed[row.Key]; c != nil && row.Closes {
-			c.failed = row.Seq
+			c.failed = append(c.failed, row.Seq)
 		}
 	})
 }
@@ -46,14 +46,14 @@ func (w *worker) inheritHeld() {
 // countHeld adds the worker's held keys to h. Requires route.mu.
 func (w *worker) countHeld(h *heldKeys) {
 	for _, c := range w.order.closed {
-		blocked := c.parked - 1
-		if c.failed == 0 || blocked == 0 {
+		blocked := c.parked - len(c.failed)
+		if len(c.failed) == 0 || blocked <= 0 {
 			continue
 		}
 		h.keys++
 		h.messages += blocked
 		if blocked > h.most {
-			h.shard, h.seq, h.most = w.shard, c.failed, blocked
+			h.shard, h.seq, h.most = w.shard, c.failed[0], blocked
 		}
 	}
 }

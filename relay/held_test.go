@@ -7,11 +7,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/memstore"
 )
 
 const heldReminder = "failed messages block their keys"
@@ -84,6 +89,30 @@ func TestTheLogRemindsOfABlockedKey(t *testing.T) {
 			}
 		}
 		n.wantReminders(log, 2, 5)
+	})
+}
+
+func TestTheLogRemindsOfAKeyThatSeveralMessagesBlock(t *testing.T) {
+	withBatchHandler(t, 3, func(f *batchFixture) {
+		log := &lines{}
+		f.config.Logger = slog.New(slog.NewTextHandler(log, nil))
+		f.route.Concurrency = 1
+		var last uuid.UUID
+		f.handle = func(_ context.Context, msgs []outbox.Message) error {
+			last = msgs[2].ID
+			return &contract.IncompleteBatch{Err: outbox.Permanent(contract.ErrIncomplete), Given: []uuid.UUID{msgs[0].ID, msgs[1].ID, last}}
+		}
+		f.enqueue(5, 1)
+		f.runFor(time.Minute)
+		synctest.Wait()
+		discard := admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "orders", IDs: []uuid.UUID{last}}}
+		if _, err := admin.New(memstore.NewAdmin(f.store)).Act(f.Context(), discard); err != nil {
+			f.Fatal(err)
+		}
+		time.Sleep(time.Hour)
+		if got := log.with(" keys=1 waiting=2 "); len(got) < 2 {
+			f.Errorf("the reminders are %q", log.with(heldReminder))
+		}
 	})
 }
 

@@ -32,7 +32,7 @@ type keyOrder struct {
 type closedKey struct {
 	parked int       // how many
 	again  returning // those of them that come again
-	failed int64     // the number of the failed one that holds the key, or 0; see held.go
+	failed []int64   // the numbers of the failed ones, which hold the key; see held.go
 }
 
 // turn is the part of an item that belongs to keyOrder.
@@ -71,8 +71,8 @@ func newKeyOrder(hold bool, closedKeys map[string]int) keyOrder {
 func (o *keyOrder) enter(it *item) {
 	place := it.delivery.Place
 	it.turn = turn{counted: it.key != "" && place == PlaceKept, free: place == PlaceNone}
-	if c := o.closed[it.key]; c != nil && c.failed == it.delivery.Seq { // an operator has acted
-		c.failed = 0
+	if c := o.closed[it.key]; c != nil { // a failed message comes again when an operator has acted
+		c.failed = slices.DeleteFunc(c.failed, func(seq int64) bool { return seq == it.delivery.Seq })
 	}
 }
 
@@ -162,7 +162,7 @@ func (o *keyOrder) record(it *item, out *Outcome) (closes bool) {
 		c.again.addUnsent(it.delivery)
 	}
 	if out.State == outbox.StateFailed {
-		c.failed = it.delivery.Seq
+		c.failed = append(c.failed, it.delivery.Seq)
 	}
 	if !it.turn.counted {
 		it.turn.counted = true
@@ -224,6 +224,12 @@ func (o *keyOrder) remove(head *item, items []*item) []*item {
 // isClosed reports whether new messages of the key are blocked.
 func (o *keyOrder) isClosed(key string) bool { return o.closed[key] != nil && !o.awaitsCall(key) }
 
+// isHeld reports whether a failed message stands in the item's way.
+func (o *keyOrder) isHeld(it *item) bool {
+	c := o.closed[it.key]
+	return c != nil && len(c.failed) > 0 && !it.turn.free
+}
+
 // length counts the messages of a key that are in flight or parked in its way.
 func (o *keyOrder) length(key string) (n int) {
 	if head := o.heads[key]; head != nil {
@@ -249,7 +255,7 @@ func (o *keyOrder) keysWith(length int) map[string]struct{} {
 		}
 	}
 	for key, c := range o.closed {
-		if c.parked >= length && c.failed == 0 {
+		if c.parked >= length && len(c.failed) == 0 {
 			keys[key] = struct{}{}
 		}
 	}

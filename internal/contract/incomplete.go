@@ -2,11 +2,34 @@ package contract
 
 import (
 	"errors"
+	"slices"
+
+	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/db/stored"
 )
 
-// ErrIncomplete is part of the error of a handler that has committed its transaction, and then failed. The relay
-// does not split such a batch, but fails all of its messages.
+// ErrIncomplete is part of the error of a handler that has committed its transaction, and then failed.
 var ErrIncomplete = errors.New("the handler committed its transaction itself, and then failed. " +
 	"Complete its work by hand, because the inbox has the message and " + stored.PartlyCommitted)
+
+// IncompleteBatch is the error of a batch that its handler has committed halfway. The inbox has the records, so a message
+// that was tried again would count as done. The relay therefore does not split the batch, but fails the given messages.
+type IncompleteBatch struct {
+	Err error
+	// Given are the messages that the handler got. It skips the others, or has handled them before.
+	Given []uuid.UUID
+}
+
+func (b *IncompleteBatch) Error() string { return b.Err.Error() }
+
+func (b *IncompleteBatch) Unwrap() error { return b.Err }
+
+// Take removes an ID from Given, and reports whether it was there. So only the first message with an ID fails.
+func (b *IncompleteBatch) Take(id uuid.UUID) bool {
+	i := slices.Index(b.Given, id)
+	if i >= 0 {
+		b.Given = slices.Delete(b.Given, i, i+1)
+	}
+	return i >= 0
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -300,6 +301,9 @@ func (p *batchPublisher) Publish(ctx context.Context, msgs []outbox.Message) []o
 	var result outbox.Result
 	if len(taken) > 0 {
 		result.Err = p.runner.PublishBatch(context.WithValue(ctx, batchKey{}, &b), taken, &b.records)
+	}
+	if errors.Is(result.Err, contract.ErrIncomplete) {
+		result.Err = &contract.IncompleteBatch{Err: result.Err, Given: b.records.New}
 	}
 	return slices.Repeat([]outbox.Result{result}, len(msgs))
 }

@@ -8,8 +8,8 @@ export interface Result {
   outcome: 'ok' | 'error' | 'permanent' | 'snooze' | 'unavailable' | 'silent' | 'disconnected' | 'held' | 'unstarted';
   error?: string;
   delay_ms?: number;
-  /** The inbox has the messages, although their handler has not finished. */
-  incomplete?: true;
+  /** The ids that the inbox has although their handler has not finished. */
+  incomplete?: string[];
 }
 
 // Not instanceof, because an application can load this package twice: imported and required.

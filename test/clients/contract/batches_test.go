@@ -21,13 +21,22 @@ func TestBatches(t *testing.T) {
 	})
 }
 
-// The inbox has all messages of the batch, so none may be blocked or tried again, and then count as done.
-func testBatchThatCommitsHalfwayFails(_ *testing.T, db *database, w *worker) {
+// The inbox has all messages of the batch, so none may be blocked or tried again, and then count as done. One that was
+// handled before must not fail, or an operator would repeat its work.
+func testBatchThatCommitsHalfwayFails(t *testing.T, db *database, w *worker) {
+	done := numbered("halfway", "a", 9, insert)
+	db.enqueue(done)
+	db.awaitCommitted(done)
 	culprit := numbered("halfway", "a", 1, insert, execute("SELECT 1; COMMIT"), fail("card declined")) // Node refuses a plain COMMIT
-	db.enqueue(between(culprit)...)
+	db.enqueue(append([]outbox.Message{done}, between(culprit)...)...)
 	db.awaitState("failed", culprit)
 	db.expectError(culprit, "a retry will skip it")
 	w.expectBatched("halfway", "a", 1)
+	for _, failed := range db.list("--route", db.route("halfway"), "--state", "failed") {
+		if failed.ID == done.ID {
+			t.Errorf("a message that was handled before has failed: %s", failed.Error)
+		}
+	}
 }
 
 // Each split of the batch takes a timeout, so it is small.

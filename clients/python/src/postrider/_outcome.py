@@ -4,6 +4,7 @@ import re
 import traceback
 from datetime import timedelta
 from typing import Any
+from uuid import UUID
 
 from ._drivers import is_instance
 from ._errors import PermanentError, Snooze, UnavailableError
@@ -82,12 +83,12 @@ def exceeded(setting: str, text: str) -> Result:
     return _result("error", f"the server ended the transaction because of {setting}: {advice} ({text})")
 
 
-def partly_committed(what: str, text: str) -> Result:
+def partly_committed(what: str, text: str, recorded: list[UUID]) -> Result:
     result = _result(
         "permanent",
         f"{what}. Complete its work by hand, because the inbox has the message and a retry will skip it ({text})",
     )
-    return {**result, "incomplete": True}
+    return {**result, "incomplete": [str(id) for id in recorded]}
 
 
 def _result(outcome: str, text: str) -> Result:
