@@ -63,10 +63,10 @@ func goneAndBack(t *testing.T, url, driver, source string, inserter outbox.Inser
 	db, err := sql.Open(driver, source)
 	must(t, err)
 	defer db.Close()
-	enqueue := func(topic string) {
+	enqueue := func(topic, key string) {
 		tx, err := db.BeginTx(t.Context(), nil)
 		must(t, err)
-		must(t, outbox.NewWriter(inserter).Enqueue(t.Context(), tx, outbox.Message{Topic: topic, Key: "k", Payload: []byte("{}")}))
+		must(t, outbox.NewWriter(inserter).Enqueue(t.Context(), tx, outbox.Message{Topic: topic, Key: key, Payload: []byte("{}")}))
 		must(t, tx.Commit())
 	}
 	var back atomic.Bool
@@ -85,15 +85,19 @@ func goneAndBack(t *testing.T, url, driver, source string, inserter outbox.Inser
 	to := s.to("/{topic}/SECRET0123456789abcdefgh?code=SECRET-code")
 	relay := programs.Start(t, programs.Environment(t), programs.Postrider, "relay", "--db", url, "--to", to, "--source", "poll", "--http", "off")
 	for _, topic := range []string{"north", "north", "north", "south"} {
-		enqueue(topic)
+		enqueue(topic, topic)
 	}
 	brokertest.Until(t, "the other URL goes on", func() bool { return south.Load() == 1 })
+	awaitFailed := func(want int) {
+		programs.Eventually(t, "keep the messages as failed", nil, func() error {
+			list := postrider(t, 0, "list", "--db", url, "--state", "failed", "--json")
+			return programs.Unless(strings.Count(list, "410 Gone") == want, "%s", list)
+		})
+	}
+	awaitFailed(1) // it blocks the two others of its key
 	back.Store(true)
-	enqueue("north")
-	programs.Eventually(t, "keep four messages as failed", nil, func() error {
-		list := postrider(t, 0, "list", "--db", url, "--state", "failed", "--json")
-		return programs.Unless(strings.Count(list, "410 Gone") == 4, "%s", list)
-	})
+	enqueue("north", "other")
+	awaitFailed(2)
 	if refused.Load() != 1 || north.Load() != 0 {
 		t.Errorf("the stopped URL has got %d and %d requests", refused.Load(), north.Load())
 	}
@@ -104,7 +108,7 @@ func goneAndBack(t *testing.T, url, driver, source string, inserter outbox.Inser
 
 	postrider(t, 0, "retry", "--db", url, "--error", "410 Gone", "--yes")
 	brokertest.Until(t, "the failed messages arrive", func() bool { return north.Load() == 4 })
-	enqueue("north")
+	enqueue("north", "north")
 	brokertest.Until(t, "a new one arrives", func() bool { return north.Load() == 5 })
 	relay.Stop()
 	contains(t, relay.Output.String(), "410 Gone")
