@@ -158,7 +158,11 @@ func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, 
 		return
 	}
 	for _, p := range batch {
-		if err == nil || isIncomplete && !incomplete.Take(p.ID) {
+		hasFailed := err != nil
+		if isIncomplete {
+			hasFailed = incomplete.Take(p.ID)
+		}
+		if !hasFailed {
 			r.finish(p)
 			if r.skips == nil || !r.skips(p.Message) {
 				out.sent[r.Name] = append(out.sent[r.Name], p.Message)

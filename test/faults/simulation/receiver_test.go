@@ -36,8 +36,8 @@ func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) [
 	if slices.ContainsFunc(requests, func(r request) bool { return r.planned == crashed }) {
 		w.crash(p.p)
 	}
-	// A call that a freeze interrupts still arrives afterwards, whatever its context says by then.
 	began := w.now()
+	// A call that a freeze interrupts still arrives afterwards, whatever its context says by then.
 	timedOut := !backoff.Pause(ctx, w.scale(takes)) || p.awaitLostTransaction(ctx, began)
 	if !p.p.alive() {
 		p.end(requests, crashed)
