@@ -1,6 +1,11 @@
 package numbering
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+
+	"github.com/postrider/postrider/test/model/internal/explore"
+)
 
 const messages = 3
 
@@ -104,6 +109,20 @@ type step struct {
 	luck      bool // progress must not depend on it
 	broken    string
 	state
+}
+
+// explore returns the first broken promise, if there is one, and a shortest way to it.
+func (in instance) explore() (states int, broken, way string) {
+	return explore.Model[state, step]{
+		Start:       state{servers: [2]server{{up: true}}},
+		AppendSteps: in.appendSteps,
+		Outcome:     func(s *step) (state, bool, string) { return s.state, s.luck, s.broken },
+		Finished:    (*state).settled,
+		Stuck:       stuck,
+		Describe: func(s *step) string {
+			return fmt.Sprintf("server %d: %s %d %s; the message table has %v", s.on+1, s.who, s.which+1, s.what, s.servers[s.on].log.items())
+		},
+	}.Explore()
 }
 
 // actor collects the steps of one party on one server.

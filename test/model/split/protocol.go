@@ -1,5 +1,12 @@
 package split
 
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/postrider/postrider/test/model/internal/explore"
+)
+
 // instance says what may happen.
 type instance struct {
 	messages [2]int // how many each key has
@@ -32,6 +39,19 @@ type step struct {
 	luck      bool // progress must not depend on it
 	broken    string
 	state
+}
+
+// explore returns the first broken promise, if there is one, and a shortest way to it.
+func (in instance) explore() (states int, broken, way string) {
+	return explore.Model[state, step]{
+		AppendSteps: in.appendSteps,
+		Outcome:     func(s *step) (state, bool, string) { return s.state, s.luck, cmp.Or(s.broken, s.check()) },
+		Finished:    (*state).finished,
+		Stuck:       stuck,
+		Describe: func(s *step) string {
+			return fmt.Sprintf("%-58s parent: %s; child: %s", s.who+" "+s.what, s.describe(parent), s.describe(child))
+		},
+	}.Explore()
 }
 
 // actor collects the steps of one party.

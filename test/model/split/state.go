@@ -1,6 +1,9 @@
 package split
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 const maxMessages = 4
 
@@ -117,4 +120,21 @@ func (s *state) finished() bool {
 		}
 	}
 	return s.phase >= done && !s.has(message.open) && !s.has(message.unsent)
+}
+
+// describe lists a shard's tail, its cursor and its committed rows.
+func (s *state) describe(shard uint8) string {
+	var unsettled []int
+	for number, is := range s.cursors[shard].unsettled {
+		if is {
+			unsettled = append(unsettled, number)
+		}
+	}
+	text := fmt.Sprintf("tail %d, cursor %d %v", s.tails[shard], s.cursors[shard].position, unsettled)
+	for i, m := range s.messages {
+		if m.stage == committed && m.shard == shard {
+			text += fmt.Sprintf(", message %d at %d", i+1, m.number)
+		}
+	}
+	return text
 }

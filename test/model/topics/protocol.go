@@ -1,6 +1,12 @@
 package topics
 
-import "strings"
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/postrider/postrider/test/model/internal/explore"
+)
 
 // instance says what may happen. Each letter is a topic.
 type instance struct {
@@ -114,6 +120,19 @@ type step struct {
 	luck      bool // progress must not depend on it
 	broken    string
 	state
+}
+
+// explore returns the first broken promise, if there is one, and a shortest way to it.
+func (in *instance) explore() (states int, broken, way string) {
+	return explore.Model[state, step]{
+		AppendSteps: in.appendSteps,
+		Outcome:     func(s *step) (state, bool, string) { return s.state, s.luck, cmp.Or(s.broken, in.check(&s.state)) },
+		Finished:    in.settled,
+		Stuck:       stuck,
+		Describe: func(s *step) string {
+			return fmt.Sprintf("%s %d %s; the cursor is %+v", s.who, s.which+1, s.what, s.cursor)
+		},
+	}.Explore()
 }
 
 // actor collects the steps of one party.
