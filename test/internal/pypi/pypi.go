@@ -58,7 +58,7 @@ func Add(ctx context.Context, dir string, args ...string) error {
 
 // Pip returns the path of a pip. Its virtual environment also has uv.
 func Pip(ctx context.Context) (string, error) {
-	const uv = "uv==0.13.15"
+	const uv = "uv==0.14.1"
 	dir, err := installer.Cached(ctx, installer.CacheName("uv", []byte(uv)), func(ctx context.Context, dir string) error {
 		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip, venv").Run() != nil {
 			return ErrNoPython
