@@ -142,7 +142,7 @@ func (l *listener) notePoll(now time.Time, silent bool) {
 	}
 }
 
-// arm makes the next messages notify: once after the last message, and again if nothing was heard for a while. That
+// arm makes the next commit notify: once after the last message, and again if nothing was heard for a while. That
 // also tests the listener, because the test notification comes from another connection. It reports whether the
 // listener is ready.
 func (l *listener) arm(lastMessage, now time.Time) bool {

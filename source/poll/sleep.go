@@ -13,7 +13,7 @@ import (
 	"github.com/postrider/postrider/source"
 )
 
-// In a silence the watch starts a listener, and makes the next messages notify. It is *asleep* while the listener
+// In a silence the watch starts a listener, and makes the next commit notify. It is *asleep* while the listener
 // works, its last poll has seen that a message would notify, and no lease expects anything else. It then polls only to
 // look for parked messages. A notification only brings the next poll forward, so a lost one loses no message.
 
@@ -34,7 +34,7 @@ type sleep struct {
 	pool       lendingPool   // nil: the watch never listens
 	stream     source.Stream // may be nil
 	listener   *listener     // the latest one; may be nil
-	lastMoved  time.Time     // when a poll last found new numbers
+	lastMoved  time.Time     // when a poll last found new numbers, or the budget used up
 	armed      bool          // the last poll has seen that the next message would notify
 	calm       *calm         // nil: the last poll had no digest
 	nextDigest time.Time
@@ -102,7 +102,7 @@ func (w *watch) recordSleep(asked, moved bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s, r := &w.sleep, &w.lastResult
-	if moved {
+	if moved || asked && s.armed && r.wakeBudget == 0 { // a commit uses the budget up, also if its numbers are not new
 		s.lastMoved = time.Now()
 	}
 	if moved && asked {

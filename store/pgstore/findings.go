@@ -31,6 +31,7 @@ var finders = []finder{
 	findCaptured,
 	findOutdatedTriggers,
 	findUnrecordedAdoptions,
+	findCommitTriggers,
 	findAfterSplit,
 	findLeftovers,
 }

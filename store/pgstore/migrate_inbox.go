@@ -38,7 +38,7 @@ func MigrateInbox(ctx context.Context, db DB, opts Options) (created bool, err e
 	if err != nil {
 		return false, err
 	}
-	applied, err := retryMigration(ctx, db, opts, h.attemptInbox)
+	applied, err := retryMigration(ctx, db, opts, nothingChanged, h.attemptInbox)
 	return len(applied) > 0, err
 }
 

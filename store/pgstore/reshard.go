@@ -148,7 +148,7 @@ func (s *split) commit(ctx context.Context, entry *admin.Entry) error {
 		record := func(ctx context.Context) error { return s.recordEntry(ctx, s.tx, entry, 0) }
 		for _, step := range []func(context.Context) error{
 			s.lockState, s.requireReady, s.requirePrepared, s.createChildren, s.splitState, s.replaceFunctions,
-			s.moveUntilGateCloses, s.moveRest, s.continueNumbers, s.publishChildren, record,
+			s.moveUntilGateCloses, s.moveRest, s.continueNumbers, s.addTriggers, s.publishChildren, record,
 		} {
 			if err := step(ctx); err != nil {
 				return err

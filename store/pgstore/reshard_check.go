@@ -38,6 +38,7 @@ const (
 	// has triggers.
 	additionsSQL = `SELECT DISTINCT CASE WHEN tgconstraint = 0 THEN pg_describe_object(tableoid, oid, 0) ELSE pg_describe_object('pg_constraint'::regclass, tgconstraint, 0) END
 			FROM pg_trigger WHERE tgrelid IN (` + parentsSQL + `) AND tgfoid IS DISTINCT FROM ` + ownForwardSQL + `
+				AND tgfoid <> ($1::text || '.commit_trigger()')::regprocedure
 		UNION ALL SELECT pg_describe_object(tableoid, oid, 0) FROM pg_rewrite WHERE ev_class IN (` + parentsSQL + `)
 		UNION ALL SELECT 'row-level security on ' || oid::regclass FROM pg_class WHERE relrowsecurity AND oid IN (` + parentsSQL + `)
 		UNION ALL SELECT pg_describe_object('pg_class'::regclass, attrelid, attnum) FROM pg_attribute

@@ -191,7 +191,7 @@ func TestTheMigrationForWakingNeedsNoDomain(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t)
 	pool := migratedOn(t, server)
-	exec(t, pool, pgwake.DisableSQL("postrider")+`; UPDATE postrider.meta SET value = '16' WHERE name = 'version';
+	exec(t, pool, `UPDATE postrider.meta SET value = '16' WHERE name = 'version';
 		DROP SEQUENCE postrider.wake_budget; DROP FUNCTION postrider.idle_state, postrider.inbox_claim;
 		CREATE ROLE deploy LOGIN; GRANT ALL ON SCHEMA postrider TO deploy; GRANT ALL ON ALL TABLES IN SCHEMA postrider TO deploy;
 		ALTER TABLE postrider.meta OWNER TO deploy; ALTER FUNCTION postrider.capture_watch OWNER TO deploy`)
@@ -199,7 +199,7 @@ func TestTheMigrationForWakingNeedsNoDomain(t *testing.T) {
 	defer conn.Close(context.Background()) //nolint:errcheck
 	exec(t, conn, `SET SESSION AUTHORIZATION deploy`)
 	mustAnswer[[]string](t)(pgstore.Migrate(t.Context(), conn, pgstore.Options{}))
-	if obstacle, err := pgwake.Find(t.Context(), conn, "postrider"); obstacle != pgwake.NoCheck {
+	if obstacle, err := pgwake.Find(t.Context(), conn, "postrider"); obstacle != pgwake.NoTrigger {
 		t.Errorf("the obstacle is %q: %v", obstacle, err)
 	}
 }
