@@ -2,7 +2,7 @@
 #
 #   docker build -f deploy/Dockerfile --target postrider -t postrider .
 #   docker build -f deploy/Dockerfile --target orders -t postrider-orders .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 ARG VERSION

@@ -1,5 +1,5 @@
 # The image of a release. goreleaser has built the program already.
-FROM --platform=$BUILDPLATFORM golang:1.26 AS certificates
+FROM --platform=$BUILDPLATFORM golang:1.27 AS certificates
 
 FROM scratch
 COPY --from=certificates /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt

@@ -23,7 +23,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --shm-size 2g # --init reaps the processes that tests kill
     steps:
       - uses: actions/checkout@v5
@@ -49,7 +49,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v5

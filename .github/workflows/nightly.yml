@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 355
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --shm-size 2g # --init reaps the processes that tests kill
     steps:
       - uses: actions/checkout@v5
@@ -39,29 +39,6 @@ jobs:
           path: .artifacts
           include-hidden-files: true
 
-  # The other jobs use Node.js 24. Version 20 is the oldest that the package accepts.
-  node:
-    name: Node.js ${{ matrix.node }}
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 26]
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    container:
-      image: golang:1.26-bookworm
-      options: --init --shm-size 2g # --init reaps the processes that tests kill
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # tests build released commits
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-        with:
-          cache: ci-clients
-          node: ${{ matrix.node }}
-      - run: .ci/run clients
-
   audit:
     runs-on: ubuntu-latest
     timeout-minutes: 30
@@ -71,6 +48,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26' # that of releases, because govulncheck also judges the standard library
+          go-version: '1.27' # that of releases, because govulncheck also judges the standard library
           check-latest: true
       - run: make audit

@@ -37,11 +37,11 @@ jobs:
           cache: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - uses: actions/setup-python@v6
         with:
-          python-version: '3.11'
+          python-version: '3.15'
       - uses: azure/setup-helm@v5
         with:
           version: v3.19.0

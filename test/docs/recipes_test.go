@@ -24,7 +24,7 @@ import (
 func TestTheJavaRecipesRun(t *testing.T) {
 	for _, program := range []string{"javac", "mvn"} {
 		if _, err := osexec.LookPath(program); err != nil {
-			t.Skip("this needs a JDK and Maven (Debian: apt-get install default-jdk-headless maven)")
+			t.Skip("this needs JDK 25 and Maven")
 		}
 	}
 	pom := []byte(textOf(t, "testdata/recipes/pom.xml"))

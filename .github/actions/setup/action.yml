@@ -1,14 +1,11 @@
 name: Set up the tests
 description: >-
-  Adds Node.js, micromamba and the caches to a golang container. The tests run there as root on Debian, so they install
-  everything else themselves.
+  Adds Node.js, Python, Java, Maven, micromamba and the caches to a golang container. The tests run there as root on
+  Debian, so they install everything else themselves.
 inputs:
   cache:
     description: The name of this job's cache. Jobs compile different packages.
     required: true
-  node:
-    description: The major version of Node.js. The nightly workflow tests the other supported ones.
-    default: '24'
 runs:
   using: composite
   steps:
@@ -17,12 +14,23 @@ runs:
       shell: bash
     - uses: actions/setup-node@v5
       with:
-        node-version: ${{ inputs.node }}
+        node-version: 26
         package-manager-cache: false
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
     - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
         generate-run-shell: false
+    # The builds of actions/setup-python need a newer C library than the container has, and Debian's Maven is old.
+    - run: |
+        micromamba create --yes --quiet --prefix /opt/python --channel conda-forge python=3.15
+        curl -fsS https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz |
+          tar -xzC /opt
+        ln -s /opt/python/bin/python3 /opt/apache-maven-3.10.3/bin/mvn /usr/local/bin/
+      shell: bash
     - uses: actions/cache@v5
       with:
         path: |

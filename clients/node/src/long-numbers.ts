@@ -1,4 +1,5 @@
-// Finds the numbers of a JSON text that JSON.parse rounds. In Node 20, a reviver cannot see their digits.
+// Finds the numbers of a JSON text that JSON.parse rounds. A reviver sees their digits, but deep nesting
+// overflows its stack.
 
 /** A number that a double does not hold exactly. */
 export interface LongNumber {

@@ -2,6 +2,7 @@
 // Texts travel in base64, so the connection's character set and sql_mode cannot change them.
 
 import { randomBytes } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { errorCode } from './errors.js';
 import { type NameRow, refuse, type Row, withDashes } from './message.js';
 import { codes, type MysqlDriver, mysqlDriverOf, type Params } from './mysql-drivers.js';
@@ -132,7 +133,7 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
     },
     lockKeys(keys) {
       const values = keys
-        .map((key) => crc32(Buffer.from(key)) % keyBuckets)
+        .map((key) => crc32(key) % keyBuckets)
         .sort((a, b) => a - b)
         .join('),(');
       return guarded(
@@ -148,7 +149,7 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
     async record(consumer, id) {
       // Two transactions that wait for the record itself deadlock if its owner rolls back. So they
       // wait for a bucket, at most 10 seconds. Each server reads that limit from one of the comments.
-      const bucket = crc32([...Buffer.from(consumer), ...Buffer.from(hex(id), 'hex')]) % inboxBuckets;
+      const bucket = crc32(Buffer.from(hex(id), 'hex'), crc32(consumer)) % inboxBuckets;
       const lock = `/*M! SET STATEMENT max_statement_time = 10 FOR */
         SELECT /*+ MAX_EXECUTION_TIME(10000) */ bucket FROM postrider_inbox_lock WHERE bucket = ${bucket} FOR UPDATE`;
       await driver.run(lock).catch(explain);
@@ -283,14 +284,4 @@ function fromStored(row: Stored): Row {
     expires: time('expires'),
     created_at: time('created_at'),
   };
-}
-
-// node:zlib has this only since Node 20.15.
-function crc32(bytes: Iterable<number>): number {
-  let sum = ~0;
-  for (const byte of bytes) {
-    sum ^= byte;
-    for (let bit = 0; bit < 8; bit++) sum = (sum >>> 1) ^ (sum & 1 ? 0xedb88320 : 0);
-  }
-  return ~sum >>> 0;
 }

@@ -1,8 +1,7 @@
 // The relay's TLS settings: from the option ssl, or from the application's driver.
 
 import { createPrivateKey } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import tls from 'node:tls';
+import { getCACertificates, type SecureVersion } from 'node:tls';
 import { type DriverSsl, sslOfConnection, sslOfPgConfig, sslOfPool } from './driver-ssl.js';
 import { refuse } from './message.js';
 import { type Pool, transaction } from './pool.js';
@@ -18,7 +17,7 @@ export interface SslOptions {
   passphrase?: string;
   /** The name that the certificate must have. The default is the URL's host. */
   servername?: string;
-  minVersion?: tls.SecureVersion;
+  minVersion?: SecureVersion;
   /** `false` accepts any certificate. */
   rejectUnauthorized?: boolean;
   /** `false` accepts any host name in a trusted certificate. */
@@ -155,15 +154,5 @@ function plainKey({ key, passphrase }: SslOptions): string | undefined {
 
 /** Returns the CAs that Node.js trusts. Go has only those of the system, and slim images have none. */
 function defaultCas(): string {
-  const { getCACertificates } = tls as { getCACertificates?: () => string[] }; // since Node.js 22.15
-  if (getCACertificates) return getCACertificates().join('\n');
-  return [...tls.rootCertificates, extraCas()].join('\n');
-}
-
-function extraCas(): string {
-  try {
-    return readFileSync(process.env.NODE_EXTRA_CA_CERTS ?? '', 'utf8');
-  } catch {
-    return ''; // Node.js also continues without them
-  }
+  return getCACertificates().join('\n');
 }

@@ -47,7 +47,7 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 	if err != nil {
 		t.Fatalf("%s: %v\n%s\n%s", script, err, out, &stderr)
 	}
-	// Node.js 20 sets the exit code when a test fails, and PGlite overwrites it later.
+	// PGlite can overwrite the exit code of a failed test.
 	if strings.Contains(string(out), "✖ failing tests:") {
 		t.Fatalf("%s: a test has failed\n%s\n%s", script, out, &stderr)
 	}
@@ -134,7 +134,7 @@ func TestThePackageWithEachDriver(t *testing.T) {
 	shell(t, dir, `../node_modules/.bin/prisma generate`)
 
 	t.Run("types", func(t *testing.T) {
-		shell(t, dir, `../node_modules/.bin/tsc --noEmit --strict --skipLibCheck --types node --target es2022 --lib es2022 --module node16 types.ts types.cts topic-types.ts kysely.ts drizzle.ts`)
+		shell(t, dir, `../node_modules/.bin/tsc --noEmit --strict --skipLibCheck --types node --target es2025 --lib es2025 --module node16 types.ts types.cts topic-types.ts kysely.ts drizzle.ts`)
 	})
 
 	t.Run("drivers", func(t *testing.T) {

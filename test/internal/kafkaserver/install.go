@@ -15,7 +15,7 @@ import (
 // ErrOnlyKfake means that there is no Apache Kafka for the tests.
 var ErrOnlyKfake = errors.New("only kfake is there")
 
-var errNoJava = fmt.Errorf("%w: Apache Kafka needs Java 17 and Maven (Debian: apt-get install default-jre-headless maven)", ErrOnlyKfake)
+var errNoJava = fmt.Errorf("%w: Apache Kafka needs Java 25 and Maven", ErrOnlyKfake)
 
 // pom pins the version of Kafka.
 //

@@ -85,7 +85,7 @@ func cached(t testing.TB, name, from string, patterns []string, build func(ctx c
 		return build(ctx, dir)
 	})
 	if err != nil {
-		t.Fatalf("%s (Debian: apt-get install npm; make tools does it): %v", from, err)
+		t.Fatalf("%s (needs Node.js 26 with npm): %v", from, err)
 	}
 	return dir
 }

@@ -27,7 +27,7 @@ func Install(t testing.TB, from string) (dir string) {
 		}
 	}
 	if err := installer.Run(t.Context(), dir, "npm", "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts"); err != nil {
-		t.Fatalf("npm ci (Debian: apt-get install npm; make tools does it): %v", err)
+		t.Fatalf("npm ci (needs Node.js 26): %v", err)
 	}
 	return dir
 }

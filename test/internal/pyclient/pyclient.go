@@ -66,7 +66,12 @@ with open(sysconfig.get_path("purelib", vars={"base": sys.argv[1]}) + "/librarie
 
 func libraries(t testing.TB) (python string) {
 	t.Helper()
-	python, err := pypi.Install(t.Context(), "python-libraries", requirements)
+	return install(t, "python-libraries", requirements)
+}
+
+func install(t testing.TB, name string, requirements []byte) (python string) {
+	t.Helper()
+	python, err := pypi.Install(t.Context(), name, requirements)
 	if errors.Is(err, pypi.ErrNoPython) {
 		t.Skip(err)
 	} else if err != nil {

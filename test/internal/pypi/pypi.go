@@ -12,8 +12,8 @@ import (
 	"github.com/postrider/postrider/internal/servers/installer"
 )
 
-// ErrNoPython means that this machine has no Python that can make virtual environments.
-var ErrNoPython = errors.New("install Python 3 with venv (Debian: apt-get install python3-venv)")
+// ErrNoPython means that this machine has no Python 3.15 that can make virtual environments.
+var ErrNoPython = errors.New("install Python 3.15 with venv")
 
 // Install returns the path of python in a virtual environment with the packages of a
 // requirements.txt. That file must list all packages that are needed, with their versions. The
@@ -60,7 +60,7 @@ func Add(ctx context.Context, dir string, args ...string) error {
 func Pip(ctx context.Context) (string, error) {
 	const uv = "uv==0.14.1"
 	dir, err := installer.Cached(ctx, installer.CacheName("uv", []byte(uv)), func(ctx context.Context, dir string) error {
-		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip, venv").Run() != nil {
+		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 15))").Run() != nil {
 			return ErrNoPython
 		}
 		if err := installer.Run(ctx, "", "python3", "-m", "venv", dir); err != nil {

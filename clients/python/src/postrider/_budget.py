@@ -11,14 +11,14 @@ from ._pools import Pool
 Start = Callable[[], object]
 
 _lock = threading.Lock()  # guards all budgets and lanes
-_budgets: dict[int, "Budget"] = {}  # by the id of the pool
+_budgets: dict[int, Budget] = {}  # by the id of the pool
 _arrivals = itertools.count()
 
 
 class Lane:
     """The calls of one handler. Any thread may use it."""
 
-    def __init__(self, budget: "Budget", concurrency: int) -> None:
+    def __init__(self, budget: Budget, concurrency: int) -> None:
         self.budget = budget
         self.concurrency = concurrency
         self.running = 0

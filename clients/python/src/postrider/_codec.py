@@ -62,7 +62,7 @@ def _refuse_constant(name: str) -> NoReturn:
 class _Compiler:
     """Given a strict compiler for the members of unions, it makes lenient shapes."""
 
-    def __init__(self, strict: "_Compiler | None" = None) -> None:
+    def __init__(self, strict: _Compiler | None = None) -> None:
         self.strict = strict
         self.scalars = _shapes.LENIENT_SCALARS if strict else _shapes.SCALARS
         self.anything: _shapes.Anything = strict.anything if strict else _shapes.Anything()

@@ -22,8 +22,8 @@ _LENDERS = [
     ("sqlalchemy.pool", "QueuePool", "_do_get"),
 ]
 
-_current: ContextVar["Deadline | None"] = ContextVar("postrider_deadline", default=None)
-_borrowers: dict[int, "Deadline"] = {}  # by the id of the driver's connection
+_current: ContextVar[Deadline | None] = ContextVar("postrider_deadline", default=None)
+_borrowers: dict[int, Deadline] = {}  # by the id of the driver's connection
 
 
 class Deadline:

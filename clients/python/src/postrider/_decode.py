@@ -60,7 +60,7 @@ def from_sqs(message: Any, /, *, foreign: bool = False, queue: str = "") -> Rece
 def _json_or_none(body: str) -> Any:
     try:
         return json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -97,7 +97,7 @@ def transaction_for(database_url: str) -> Callable[[], Any] | None:
 def _is_same_database(one: str, other: str) -> bool:
     try:
         places = [(url.hostname, url.port, unquote(url.path)) for url in (urlsplit(one), urlsplit(other))]
-    except (AttributeError, ValueError):  # not a URL with one host
+    except AttributeError, ValueError:  # not a URL with one host
         return False
     return places[0] == places[1] and places[0][0] is not None
 
@@ -117,6 +117,6 @@ def schema_of_worker(transaction: object, database_url: object) -> str | None:
         try:
             if url_of(alias) == database_url:
                 return schema(connections[alias])
-        except (ImproperlyConfigured, TypeError, ValueError):  # this database has no URL
+        except ImproperlyConfigured, TypeError, ValueError:  # this database has no URL
             continue
     return None

@@ -1,27 +1,20 @@
 """A function that a topic's decorator has declared as a handler, its options, and how any handler is called."""
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
 from functools import update_wrapper
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict
+from typing import Any, Generic, Literal, ParamSpec, TypedDict, TypeVar
 
 from . import _seconds
 from ._event import Event
 from ._message import Received, check_text
 
-if TYPE_CHECKING:  # Python 3.11 has no defaults for type parameters
-    from typing_extensions import ParamSpec, TypeVar
-
-    P = ParamSpec("P", default=...)
-    R = TypeVar("R", covariant=True, default=Any)
-else:
-    from typing import ParamSpec, TypeVar
-
-    P = ParamSpec("P")
-    R = TypeVar("R", covariant=True)
+P = ParamSpec("P", default=...)
+R = TypeVar("R", covariant=True, default=Any)
 
 DEFAULT_BATCH_SIZE = 100
 
@@ -118,7 +111,8 @@ def decorator(kind: Kind, event: Event, name: str, options: Mapping[str, Any]) -
 
 def check_parameters(function: Callable[..., object], kind: Kind) -> None:
     try:
-        inspect.signature(function, follow_wrapped=False).bind(*kind.parameters)
+        # An annotation may name what is imported only under TYPE_CHECKING.
+        inspect.signature(function, follow_wrapped=False, annotation_format=Format.FORWARDREF).bind(*kind.parameters)
     except TypeError:
         count = "one argument" if kind is Kind.WITHOUT_TX else "two arguments"
         raise TypeError(f"handler must be a function with {count}: handler({', '.join(kind.parameters)})") from None

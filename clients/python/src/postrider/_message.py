@@ -9,19 +9,12 @@ from contextlib import contextmanager
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from functools import wraps
-from typing import TYPE_CHECKING, Any, Generic, cast
+from typing import Any, Generic, TypeVar, cast
 from uuid import UUID
 
 from . import _json
 
-if TYPE_CHECKING:  # Python 3.11 has no defaults for type parameters
-    from typing_extensions import TypeVar
-
-    T = TypeVar("T", covariant=True, default=Any)
-else:
-    from typing import TypeVar
-
-    T = TypeVar("T", covariant=True)
+T = TypeVar("T", covariant=True, default=Any)
 
 Key = str | int | UUID | None
 TimerKey = str | int | UUID

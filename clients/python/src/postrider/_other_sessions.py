@@ -39,11 +39,11 @@ class Transaction:
         self.has_written = False
 
 
-_begun: "ContextVar[WeakSet[Any] | None]" = ContextVar("postrider_sessions", default=None)
+_begun: ContextVar[WeakSet[Any] | None] = ContextVar("postrider_sessions", default=None)
 
 
 @contextmanager
-def watching() -> Iterator["WeakSet[Any]"]:
+def watching() -> Iterator[WeakSet[Any]]:
     """Collect the sessions that begin a transaction."""
     sessions: WeakSet[Any] = WeakSet()
     token = _begun.set(sessions)

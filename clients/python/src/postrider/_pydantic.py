@@ -2,6 +2,7 @@
 
 import json
 import re
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
@@ -58,7 +59,7 @@ class Model:
                     self.names.update(alias for alias in (name, *aliases) if isinstance(alias, str))
                     parts.append(declared.annotation)
             else:
-                annotations = getattr(annotation, "__annotations__", {})
+                annotations = get_annotations(annotation, format=Format.FORWARDREF)
                 self.names.update(annotations)
                 parts.extend(annotations.values())
         for part in parts:

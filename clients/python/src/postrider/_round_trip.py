@@ -66,7 +66,7 @@ def _is_equal(written: Any, read: Any) -> bool:
         return getattr(written, "__dict__", None) == getattr(read, "__dict__", None)
     try:
         return bool(written == read)
-    except (TypeError, ValueError):  # an array compares each element
+    except TypeError, ValueError:  # an array compares each element
         return bool(repr(written) == repr(read))
 
 

@@ -19,7 +19,7 @@ _READ = re.compile(
 _WITH = re.compile(r"[\s(]*WITH\b", re.IGNORECASE)
 _WRITE_VERB = re.compile(r"\b(INSERT|(?<!FOR )UPDATE|DELETE|REPLACE|MERGE)\b(?!\s*\()", re.IGNORECASE)
 
-_has_written: "WeakKeyDictionary[Any, bool]" = WeakKeyDictionary()  # for each watched connection
+_has_written: WeakKeyDictionary[Any, bool] = WeakKeyDictionary()  # for each watched connection
 
 
 def watch_sessions() -> None:

@@ -164,7 +164,7 @@ class Anything:
             _pydantic.Model(type(value)).encode(value)  # refuses what pydantic would replace, such as a secret
         try:
             converted = _json.convert(value, None)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise expected("a JSON value", value) from None
         return self.encode(converted)
 

@@ -11,7 +11,7 @@ from threading import Lock
 from weakref import WeakSet
 
 _END = datetime.max.replace(tzinfo=UTC)
-_in_use: "WeakSet[SkippedTime]" = WeakSet()  # empty outside of tests
+_in_use: WeakSet[SkippedTime] = WeakSet()  # empty outside of tests
 _lock = Lock()
 
 

@@ -4,7 +4,7 @@ import inspect
 import sys
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 from uuid import UUID
 
 from . import _django_settings, _limits, _missing_tables, _mysql, _sql, _timers
@@ -16,9 +16,6 @@ from ._handler import call, for_consumer
 from ._json import Encoder
 from ._message import Key, Message, Received, TimerKey
 from ._schema import Migration
-
-T = TypeVar("T", bound=Tx)
-M = TypeVar("M", bound=Message)
 
 
 def _open(tx: Tx, *, autobegin: bool = False) -> Driver:
@@ -95,7 +92,9 @@ def lock_keys(tx: Tx, keys: Key | Iterable[Key], /, *, schema: str | None = None
     _open(tx, autobegin=True).run(_sql.lock_keys(keys, _schema(tx, schema)))
 
 
-def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *, schema: str | None = None) -> bool:
+def once[T: Tx, M: Message](
+    tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *, schema: str | None = None
+) -> bool:
     """Record the message in the consumer's inbox and call handler(tx, message). For a duplicate, return False.
 
     If the handler raises, its changes and the record are rolled back, even if you commit tx

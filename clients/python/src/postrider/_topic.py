@@ -3,7 +3,7 @@
 import builtins
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import datetime
-from typing import Any, Generic, TypedDict, TypeVar, Unpack
+from typing import Any, TypedDict, Unpack
 from uuid import UUID
 
 from . import _sync, aio
@@ -13,10 +13,7 @@ from ._event import Event, describe
 from ._handler import BatchOptions, Handler, HandlerOptions, Kind, decorator
 from ._message import Key, Message, Received, TimerKey, check_text
 
-T = TypeVar("T")
-E = TypeVar("E")
-C = TypeVar("C")  # a connection
-R = TypeVar("R", bound=Awaitable[object] | None)
+type _Result = Awaitable[object] | None
 
 
 class Fields(TypedDict, total=False):
@@ -36,7 +33,7 @@ class TimerFields(TypedDict, total=False):
     id: UUID | str | None
 
 
-class Topic(Generic[T]):
+class Topic[T]:
     """The messages of a topic that have one event type, by default none. Their payloads are JSON.
 
     `data` is a dataclass, a TypedDict, a pydantic model, or `dict` for any JSON object. TypeError is raised if it has
@@ -62,7 +59,7 @@ class Topic(Generic[T]):
     def __repr__(self) -> str:
         return f"<postrider.Topic: {self._event}>"
 
-    def event(self, type: str, data: builtins.type[E]) -> "Topic[E]":
+    def event[E](self, type: str, data: builtins.type[E]) -> Topic[E]:
         """Declare another event type of this topic. Handlers skip the declared types that they do not take."""
         sibling: Topic[E] = Topic.__new__(Topic)
         sibling._event = _declare(self.name, data, type, self._event.schema, self._event.declared_types)
@@ -136,7 +133,7 @@ class Topic(Generic[T]):
         data: T = self._event.decode(message)
         return data
 
-    def handle(
+    def handle[C, R: _Result](
         self, name: str, **options: Unpack[HandlerOptions]
     ) -> Callable[[Callable[[C, Received[T]], R]], Handler[[C, Received[T]], R]]:
         """Declare function(tx, message) as a handler. Its transaction commits once for each message, in key order.
@@ -145,13 +142,13 @@ class Topic(Generic[T]):
         """
         return decorator(Kind.HANDLE, self._event, name, options)
 
-    def handle_without_tx(
+    def handle_without_tx[R: _Result](
         self, name: str, **options: Unpack[HandlerOptions]
     ) -> Callable[[Callable[[Received[T]], R]], Handler[[Received[T]], R]]:
         """Declare function(message) as a handler without a transaction. It runs at least once, in key order."""
         return decorator(Kind.WITHOUT_TX, self._event, name, options)
 
-    def handle_batch(
+    def handle_batch[C, R: _Result](
         self, name: str, **options: Unpack[BatchOptions]
     ) -> Callable[[Callable[[C, list[Received[T]]], R]], Handler[[C, list[Received[T]]], R]]:
         """Declare function(tx, messages) as a handler of several messages in one transaction. Each commits once.

@@ -5,7 +5,7 @@ Each does the same as the function of its name in `postrider`.
 
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import datetime, timedelta
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 from uuid import UUID
 
 from . import _limits, _missing_tables, _mysql, _sql, _timers
@@ -31,9 +31,6 @@ __all__ = [
     "webhook_app",
     "work",
 ]
-
-_T = TypeVar("_T", bound=AsyncTx)
-_M = TypeVar("_M", bound=Message)
 
 
 async def _open(tx: AsyncTx, *, autobegin: bool = False) -> Driver:
@@ -92,8 +89,8 @@ async def lock_keys(tx: AsyncTx, keys: Key | Iterable[Key], /, *, schema: str = 
     await (await _open(tx, autobegin=True)).run(_sql.lock_keys(keys, schema))
 
 
-async def once(
-    tx: _T, consumer: str, message: _M, handler: Callable[[_T, _M], Awaitable[object]], /, *, schema: str = "postrider"
+async def once[T: AsyncTx, M: Message](
+    tx: T, consumer: str, message: M, handler: Callable[[T, M], Awaitable[object]], /, *, schema: str = "postrider"
 ) -> bool:
     """Record the message in the consumer's inbox and await handler(tx, message). For a duplicate, return False."""
     function = for_consumer(handler)

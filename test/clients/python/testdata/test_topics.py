@@ -29,7 +29,7 @@ class Size(Enum):
 
 class Line(TypedDict):
     price: Decimal
-    note: "NotRequired[str]"
+    note: "NotRequired[str]"  # noqa: UP037
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class Order:
     day: date = date(2026, 1, 5)
     size: Size = Size.SMALL
     channel: Literal["web", 1] = "web"
-    parent: "Order | None" = None
+    parent: "Order | None" = None  # noqa: UP037
     extra: dict[str, Any] = field(default_factory=dict)
 
 
@@ -254,6 +254,13 @@ class Topics(unittest.TestCase):
         message = received(orders, WIRE)
         self.assertEqual([postrider.once(self.tx, "billing", message, bill) for _ in range(2)], [True, False])
         self.assertEqual(seen, ["given", ORDER])
+
+    def test_a_handler_may_have_annotations_that_only_a_type_checker_resolves(self):
+        @orders.handle("billing")
+        def bill(tx: Connection, message: Received[Order]):  # noqa: F821
+            return "billed"
+
+        self.assertEqual(bill(None, received(orders, WIRE)), "billed")
 
     def test_missing_tables_name_the_fix(self):
         topic = Topic("t", dict, schema="absent")

@@ -151,7 +151,7 @@ def task_settings() -> dict[str, str]:
     return {alias: entry["BACKEND"] for alias, entry in entries if isinstance(entry, Mapping) and "BACKEND" in entry}
 
 
-def task_backend(alias: str) -> "TaskBackend | None":
+def task_backend(alias: str) -> TaskBackend | None:
     """Return the backend of an alias in TASKS, if it is ours or a subclass of it."""
     from django.utils.module_loading import import_string
 

@@ -4,6 +4,7 @@ import inspect
 import re
 import sys
 import traceback
+from annotationlib import Format
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -112,7 +113,8 @@ def were_refused(result: Any, error: TypeError) -> bool:
         return False
     context = [None] if result.task.takes_context else []
     try:
-        for signature in inspect.signature(function), inspect.signature(function, follow_wrapped=False):
+        for inner in True, False:
+            signature = inspect.signature(function, follow_wrapped=inner, annotation_format=Format.FORWARDREF)
             signature.bind(*context, *result.args, **result.kwargs)
     except TypeError:
         # A decorator that supplies an argument never fits, and may raise another TypeError after the function has run.

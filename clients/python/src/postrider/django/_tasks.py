@@ -2,6 +2,7 @@
 
 import inspect
 import re
+from annotationlib import Format
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
@@ -145,7 +146,7 @@ def _check_path(task: Any) -> None:
 
 def _check_arguments(task: Any, args: Sequence[object], kwargs: Mapping[str, object]) -> None:
     """Refuse a call that every attempt would fail. A decorator may supply arguments, so its own signature counts."""
-    signature = inspect.signature(task.func, follow_wrapped=False)
+    signature = inspect.signature(task.func, follow_wrapped=False, annotation_format=Format.FORWARDREF)
     context = [None] if task.takes_context else []
     try:
         if isinstance(kwargs.get("run_after"), datetime | timedelta):

@@ -26,7 +26,7 @@ def supplying_text(function):
 
 @task
 @transaction.atomic
-def write_atomically(text):
+def write_atomically(text: OnlyForTypeCheckers):  # noqa: F821
     note(text)
 
 

@@ -126,7 +126,7 @@ def _comparing_tables(database: str) -> Iterator[None]:
                     if not warning.is_silenced():
                         log.warning("%s %s (%s)", warning.msg, warning.hint, warning.id)
                 return
-            except (InterfaceError, OperationalError):  # the worker reports the outage
+            except InterfaceError, OperationalError:  # the worker reports the outage
                 pass
             except (Error, ImproperlyConfigured) as error:
                 log.warning("cannot compare the setting POSTRIDER with the tables: %s", error)
