@@ -261,9 +261,19 @@ class _DjangoSQLiteLoan(_DjangoLoan):
         self.wrapper.execute_wrappers.insert(0, _refuse)
 
     def disconnect(self) -> None:
+        self.await_statement()
         with suppress(self.wrapper.Database.Error):  # the handler has closed it
             self.raw.execute("PRAGMA query_only = ON")
             self.raw.rollback()
+
+    def await_statement(self) -> None:
+        """A running statement holds the connection's mutex, and needs the GIL for the progress handler that ends it.
+
+        In SQLite 3.54, `execute` and `rollback` would wait for that mutex with the GIL, and freeze the process.
+        `serialize` waits without it, and then fails because there is no such database.
+        """
+        with suppress(self.wrapper.Database.Error):
+            self.raw.serialize(name="postrider_absent")
 
 
 def loan_of(driver: Driver) -> Loan:
