@@ -66,6 +66,12 @@ var directedPlans = []directed{
 		{5 * time.Second, shutdown{For: 30 * time.Second, Runs: 1}},
 		{15 * time.Second, load{Name: "plain", Topics: onlyA, Count: 1}},
 	}}},
+	// The open transaction gets new numbers when it commits. No relay runs, so only numbers order the messages.
+	{name: "late-commit-follows-its-key", on: []string{"postgres"}, plan: plan{Routes: plain, Steps: []step{
+		{Do: shutdown{For: 15 * time.Second}},
+		{2 * time.Second, load{Name: "open", Topics: onlyA, Count: 10, Keys: 2, PerTransaction: 10, Open: 8 * time.Second}},
+		{4 * time.Second, load{Name: "prompt", Topics: onlyA, Count: 10, Keys: 2}},
+	}}},
 	{name: "undone-discard-keeps-schedule", plan: plan{Routes: plain, Steps: []step{
 		{Do: load{Name: "scheduled", Topics: onlyA, Count: 10, Keys: 2, Scheduled: 100, Delay: 30 * time.Second}},
 		{3 * time.Second, act{Action: admin.Discard, Percent: 100}},

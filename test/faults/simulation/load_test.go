@@ -50,6 +50,9 @@ func (l load) run(w *world) {
 			msgs = append(msgs, l.message(w, tx, i, w.random("message", l.Name, i)))
 		}
 		write := func(open time.Duration) {
+			if w.db.commitOrder {
+				w.locked(func() { tx.checkedFrom = w.now() + w.scale(open) })
+			}
 			ok := w.ok("enqueue", w.db.enqueue(msgs, w.scale(open), tx.rollback))
 			w.locked(func() { tx.to, tx.rollback = w.now(), tx.rollback || !ok })
 			w.logf("%s.%d and %d more are written, rollback: %t", l.Name, first, len(msgs)-1, tx.rollback)
