@@ -37,7 +37,6 @@ const result = `SELECT encode(convert_to(current_setting('postrider.violations')
 
 /** Calls `run`, and throws if a deferred constraint that held before is then violated. */
 export async function withConstraintCheck(tx: Transaction, handler: string, run: () => Promise<void>): Promise<void> {
-  if (mysqlDriverOf(tx)) return run(); // MySQL defers no constraints
   const before = await violationsIn(tx);
   await run();
   for (const [name, { code, message }] of Object.entries(await violationsIn(tx))) {
@@ -49,6 +48,7 @@ export async function withConstraintCheck(tx: Transaction, handler: string, run:
 async function violationsIn(tx: Transaction): Promise<Violations> {
   // MikroORM writes its entities only just before the commit.
   if ('getTransactionContext' in tx && 'flush' in tx && has(tx.flush)) await (tx.flush as () => Promise<void>)();
+  if (mysqlDriverOf(tx)) return {}; // MySQL defers no constraints
   const driver = driverOf(tx);
   await driver.value(probe);
   const encoded = (await driver.value(result)) ?? '';

@@ -134,9 +134,8 @@ const sequelize =
 export const has = (method: unknown): boolean => typeof method === 'function';
 
 export function refuseOnMysql(): never {
-  throw new TypeError(`postrider: on MySQL and MariaDB the first argument must come from mysql2 or Prisma. Pass the transaction's mysql2 connection:
+  throw new TypeError(`postrider: on MySQL and MariaDB the first argument must come from mysql2, Prisma or @mikro-orm/mysql. Pass the transaction's mysql2 connection:
   Knex: await tx.client.acquireConnection()
-  MikroORM: await tx.getTransactionContext().client.acquireConnection()
   Sequelize: tx.connection
   TypeORM: await tx.queryRunner.connect()
 Other libraries can use the SQL of docs/reference/mysql-sql.md`);

@@ -1,8 +1,9 @@
-// Runs a statement with mysql2, or with Prisma on MySQL. A savepoint proves that a transaction is
-// open: outside of one, the server cannot release it.
+// Runs a statement with mysql2, or with Prisma or MikroORM on MySQL. A savepoint proves that a
+// transaction is open: outside of one, the server cannot release it.
 
 import { has, refuseOnMysql } from './drivers.js';
 import { errorCode } from './errors.js';
+import { type EntityManager, flush } from './mikro-orm.js';
 
 export type Params = (string | null)[];
 
@@ -14,6 +15,8 @@ export interface MysqlDriver {
   /** A condition in SQL. A guarded statement must write nothing unless it is true. */
   proof: string;
   isOutside(): Promise<boolean>;
+  /** Writes the changes that an ORM holds back. */
+  flush?(): Promise<void>;
   scope: object;
 }
 
@@ -30,6 +33,7 @@ export const codes = {
 };
 
 const guard = ['SAVEPOINT postrider_guard', 'RELEASE SAVEPOINT postrider_guard'];
+const guardHasPassed = 'ROW_COUNT() = 0';
 
 interface Mysql2 {
   query(options: object, params?: Params): Promise<[{ affectedRows?: number; serverStatus: number }]>;
@@ -46,9 +50,24 @@ interface Prisma {
   _activeProvider: string;
 }
 
+interface KnexClient {
+  dialect: string;
+  acquireConnection(): Promise<object>;
+  releaseConnection(connection: object): Promise<unknown>;
+}
+
+interface MikroOrm extends EntityManager {
+  getTransactionContext(): { client?: KnexClient; isCompleted(): boolean } | undefined;
+  getKnex?(): { client: KnexClient };
+}
+
 export function mysqlDriverOf(db: unknown): MysqlDriver | undefined {
-  const d = (db ?? {}) as Mysql2 & Prisma;
+  const d = (db ?? {}) as Mysql2 & Prisma & MikroOrm;
   if (has(d.$queryRawUnsafe)) return d._activeProvider === 'mysql' ? prisma(d) : undefined;
+  if (has(d.getTransactionContext)) {
+    const client = (d.getTransactionContext() ?? d.getKnex?.())?.client;
+    return client?.dialect === 'mysql' ? mikroOrm(d, client) : undefined;
+  }
   if (!has(d.escapeId)) return undefined;
   // The package mysql cannot execute. The package mariadb can import files.
   return has(d.execute) && !('importFile' in d) ? mysql2(d.promise?.() ?? d) : refuseOnMysql();
@@ -64,9 +83,32 @@ function mysql2(db: Mysql2): MysqlDriver {
   return {
     run,
     guarded: async (sql, params) => (await Promise.all([...guard.map((step) => run(step)), run(sql, params)])).pop(),
-    proof: 'ROW_COUNT() = 0',
+    proof: guardHasPassed,
     isOutside: async () => !db.connection || !((await db.query({ sql: 'DO 0' }))[0].serverStatus & inTransaction),
     scope: db.connection ?? db,
+  };
+}
+
+// MikroORM 6 runs on Knex. The client of a transaction lends its own connection, and refuses that after the end.
+function mikroOrm(em: MikroOrm, client: KnexClient): MysqlDriver {
+  const transaction = em.getTransactionContext();
+  const isOpen = (): boolean => transaction?.isCompleted() === false;
+  async function connected<T>(call: (driver: MysqlDriver) => Promise<T>): Promise<T> {
+    const connection = await client.acquireConnection();
+    try {
+      return await call(mysqlDriverOf(connection) ?? refuseOnMysql());
+    } finally {
+      await client.releaseConnection(connection);
+    }
+  }
+  return {
+    run: (sql, params) => connected((driver) => driver.run(sql, params)),
+    guarded: (sql, params) => connected((driver) => driver.guarded(sql, params)),
+    proof: guardHasPassed,
+    // After a forgotten await, the transaction can end during the question. A flush would then commit by itself.
+    isOutside: async () => !isOpen() || (await connected((driver) => driver.isOutside())) || !isOpen(),
+    flush: () => flush(em, client),
+    scope: client,
   };
 }
 

@@ -124,7 +124,9 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
         throw error;
       }
     },
-    insert(rows) {
+    async insert(rows) {
+      // A message takes its place in the order now, so the locks of the changed rows must come first.
+      if (driver.flush && rows.length > 0) await driver.flush();
       const values = rows.map((_, i) => `(${i === 0 ? guardedId : 'UNHEX(?)'}${otherValues})`).join();
       return guarded(
         values ? `INSERT INTO postrider_outbox (${columns.join()}) VALUES ${values}` : 'DO 0',

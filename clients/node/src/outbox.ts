@@ -10,6 +10,7 @@ import { tracked } from './unfinished.js';
 /**
  * Writes a message in the transaction, and returns its id. It is published if and only if the
  * transaction commits. Without an open transaction the call throws, and writes nothing.
+ * On MySQL and MariaDB, it first flushes an EntityManager of MikroORM.
  */
 export function enqueue(tx: Transaction, message: NewMessage, options?: Options): Promise<string>;
 /** Writes all messages in their order, or none, and returns their ids. */

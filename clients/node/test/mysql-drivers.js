@@ -23,6 +23,10 @@ export const mysqlDrivers = (isMariaDb) => ({
     d.db.pool.on('connection', (c) => c.query("SET sql_mode = 'NO_BACKSLASH_ESCAPES,ANSI', time_zone = '+09:00'"));
     return { ...d, db: d.db.pool, transaction: (work) => d.transaction((tx) => work(tx.connection)), sql: (tx, sql) => tx.promise().query(sql) };
   },
+  async 'mikro-orm'(url) {
+    const orm = await require('@mikro-orm/mysql').MikroORM.init({ clientUrl: url, discovery: { warnWhenNoEntities: false }, ensureDatabase: false, pool: { min: 0, max: 3 } });
+    return { db: orm.em.fork(), transaction: (work) => orm.em.fork().transactional(work), sql: (tx, sql) => tx.execute(sql), close: () => orm.close() };
+  },
   prisma: (url) => prisma(url, { useTextProtocol: true }),
   ...(isMariaDb && { 'prisma-prepared': prisma }),
 });

@@ -6,6 +6,7 @@ import { after, describe, test } from 'node:test';
 import { cancel, enqueue, enqueued, forget, lockKeys, migrate, once, schedule } from 'postrider';
 import { calls, checkTimers, failure, never, refused, rollBack } from './calls.js';
 import { mysqlDrivers, pooled, prisma } from './mysql-drivers.js';
+import './mysql-order.test.js';
 import { inputOf, messageOf, vectors } from './vectors.js';
 
 const require = createRequire(import.meta.url);
@@ -138,15 +139,14 @@ describe('what cannot work', () => {
     const typeorm = await new (require('typeorm').DataSource)({ type: 'mysql', url: given.admin }).initialize();
     const mariadb = await require('mariadb').createConnection(`${given.admin.replace('mysql', 'mariadb')}?connectTimeout=60000`);
     t.after(() => Promise.all([knex.destroy(), kysely.destroy(), typeorm.destroy(), mariadb.end()]));
-    const check = (tx) => assert.rejects(enqueue(tx, never), /must come from mysql2 or Prisma/);
+    const check = (tx) => assert.rejects(enqueue(tx, never), /must come from mysql2, Prisma or/);
     for (const db of [knex, typeorm, require('drizzle-orm/mysql2').drizzle(root.db)]) await db.transaction(check);
     await kysely.transaction().execute(check);
     await check(mariadb);
 
     const sequelize = new (require('sequelize').Sequelize)(given.admin, { logging: false });
-    const mikro = await require('@mikro-orm/mysql').MikroORM.init({ clientUrl: given.admin, discovery: { warnWhenNoEntities: false } });
-    t.after(() => Promise.all([sequelize.close(), mikro.close()]));
-    for (const [name, db] of Object.entries({ Knex: knex, TypeORM: typeorm, Sequelize: sequelize, MikroORM: { transaction: (work) => mikro.em.fork().transactional(work) } })) {
+    t.after(() => sequelize.close());
+    for (const [name, db] of Object.entries({ Knex: knex, TypeORM: typeorm, Sequelize: sequelize })) {
       await rollBack(db, async (tx) => {
         const [, advice] = await enqueue(tx, never).catch((error) => error.message.match(`${name}: (.*)`));
         const connection = await eval(`async (tx) => ${advice}`)(tx);

@@ -14,7 +14,7 @@ func TestThePackageOnMySQL(t *testing.T) {
 	dir := installedProject(t)
 	shell(t, dir, `sed s/postgresql/mysql/ schema.prisma > mysql.prisma; ../node_modules/.bin/prisma generate --schema mysql.prisma`)
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
-		drivers := []string{"mysql2", "mysql2-callbacks", "prisma"}
+		drivers := []string{"mysql2", "mysql2-callbacks", "mikro-orm", "prisma"}
 		if f == mysqltest.MariaDB {
 			drivers = append(drivers, "prisma-prepared")
 		}

@@ -44,9 +44,7 @@ class SQLAlchemy(Driver):
     def run(self, statement: Statement) -> Any:
         from sqlalchemy import text
 
-        # Pending changes go first: their row locks give the messages of a key the order of the commits.
-        # A listener of flush events may not flush.
-        if self.is_session and self.sync.autoflush and not getattr(self.sync, "_flushing", False):
+        if self.must_flush(statement):
             self.sync.flush()
         connection = self.connection()
         if self.is_session and statement.needs_data:
@@ -60,6 +58,15 @@ class SQLAlchemy(Driver):
         if self.is_session and statement.change:
             _uncommitted.watch(self.sync, statement.change)
         return result
+
+    def must_flush(self, statement: Statement) -> bool:
+        if not self.is_session or getattr(self.sync, "_flushing", False):  # a listener of flush events may not flush
+            return False
+        if self.sync.autoflush:
+            return True
+        # On MySQL a message takes its place in the order now, so the locks of the changed rows must come first.
+        is_enqueue = statement.change is not None and statement.change.action == "enqueue"
+        return is_enqueue and self.connection().dialect.name in MYSQL
 
     def command(self, sql: str) -> Any:
         self.connection().exec_driver_sql(sql)

@@ -48,6 +48,8 @@ def enqueue(
 
     `encoder` converts values that JSON lacks, like `default` or `cls` of json.dumps.
 
+    A Session of SQLAlchemy is flushed first if it has autoflush, and on MySQL and MariaDB always.
+
     After NoTransactionError, TypeError or ValueError nothing is written. After an error of the database, roll back.
     """
     statement, ids = _sql.enqueue(messages, _schema(tx, schema), encoder)
