@@ -1,7 +1,7 @@
 // Runs the migration scripts of schema.json, which is generated from the Go source.
 
 import { refuseSchemaOnMysql } from './database.js';
-import { driverOf, has, type Options } from './drivers.js';
+import { driverOf, has, type Options, schemaOf } from './drivers.js';
 import { errorCode } from './errors.js';
 import { column, refuse } from './message.js';
 import { codes, type MysqlDriver, mysqlDriverOf } from './mysql-drivers.js';
@@ -18,6 +18,9 @@ interface MigrateOptions extends Options {
 /**
  * Creates or upgrades Postrider's tables. It is safe to run repeatedly and concurrently. `db` is a
  * pool, a connection or a transaction. On MySQL it must come from mysql2, and an open transaction commits.
+ *
+ * Outside a transaction, an upgrade on PostgreSQL commits in steps, so that it holds producers up only briefly.
+ * If a step fails, call it again.
  */
 export async function migrate(db: object, options: MigrateOptions = {}): Promise<void> {
   const { schema, shards, inboxOnly, ...unknown } = options;
@@ -35,7 +38,15 @@ export async function migrate(db: object, options: MigrateOptions = {}): Promise
     await migrateMysql(db, scripts.mysql[script].map(fill));
   } else {
     await driverOf(db).value(fill(scripts.postgresql[script].join('\n')));
+    if (!inboxOnly) await installTriggers(db, options);
   }
+}
+
+// Under load, nobody gets the locks of all message tables at once. So each call adds one table's trigger.
+async function installTriggers(db: object, options: Options): Promise<void> {
+  const sql = `SELECT ${schemaOf(options)}.commit_install()::pg_catalog.text AS v`;
+  let hasMore = true;
+  while (hasMore) hasMore = (await driverOf(db).value(sql)) === 'true';
 }
 
 interface Mysql2 {

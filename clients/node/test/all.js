@@ -7,6 +7,7 @@ import './helpers.test.js';
 import './limits.test.js';
 import './long-numbers.test.js';
 import './messages.test.js';
+import './order.test.js';
 import './outage.test.js';
 import './payloads.test.js';
 import './recipes.test.js';

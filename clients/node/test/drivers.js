@@ -18,8 +18,8 @@ async function postgres(url, more) {
   return (await import('postgres')).default(url, { max: 3, prepare: false, ...more });
 }
 
-function typeorm(url) {
-  return new (require('typeorm').DataSource)({ type: 'postgres', url, poolSize: 3, installExtensions: false }).initialize();
+function typeorm(url, entities) {
+  return new (require('typeorm').DataSource)({ type: 'postgres', url, entities, poolSize: 3, installExtensions: false }).initialize();
 }
 
 export const drivers = {
@@ -108,13 +108,13 @@ export const drivers = {
     return { db, transaction: (work) => db.tx(work), sql: (tx, text) => tx.any(text), others: (work) => db.task(work), close: () => db.$pool.end() };
   },
 
-  async typeorm(url) {
-    const db = await typeorm(url);
+  async typeorm(url, entities) {
+    const db = await typeorm(url, entities);
     return { db, transaction: (work) => db.transaction(work), sql: (tx, text) => tx.query(text), others: (work) => work(db.manager), close: () => db.destroy() };
   },
 
-  async 'typeorm-runner'(url) {
-    const db = await typeorm(url);
+  async 'typeorm-runner'(url, entities) {
+    const db = await typeorm(url, entities);
     async function others(work) {
       const runner = db.createQueryRunner();
       await work(runner).finally(() => runner.release());

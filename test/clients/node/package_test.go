@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
@@ -29,6 +30,10 @@ const client = "../../../clients/node"
 
 // otherSchema has characters that drivers take for placeholders.
 const otherSchema = `Shop's "outbox" ? ä`
+
+// postgresDrivers are those of clients/node/test/drivers.js.
+var postgresDrivers = []string{"pg", "postgres.js", "knex", "kysely", "drizzle-pg", "drizzle-postgres.js", "prisma", "typeorm", "typeorm-runner",
+	"sequelize", "mikro-orm", "pg-promise"}
 
 // quiet keeps npm and Prisma from the network. Prisma would download an engine that only its
 // migrations need.
@@ -141,14 +146,13 @@ func TestThePackageWithEachDriver(t *testing.T) {
 		admin, application, relay := leastRoles(t)
 		// --liftoff-only saves the seconds that V8 would spend optimizing PGlite.
 		shell(t, dir, `exec node --liftoff-only --test-reporter=spec all.js`, "DATABASE_URL="+application, "POOLER_URL="+pgbouncer.New(t, application).URL(),
-			"ADMIN_URL="+pgtest.Database(t), "BATCHES_URL="+pgtest.Database(t),
+			"ADMIN_URL="+pgtest.Database(t), "BATCHES_URL="+pgtest.Database(t), "ORDER_URL="+pgtemplate.Migrated(t, pgstore.Options{Shards: 1}),
 			"REDIS_URL="+redisserver.ForTest(t, redisserver.Options{}).URL(), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath(),
 			"OTHER_SCHEMA="+otherSchema, "VECTORS="+absolute(t, "../../../clients/vectors.json"))
 
 		const asJSON, asText, asBytes = "application/json", "text/plain; charset=utf-8", "application/octet-stream"
 		want := map[string][]printed{}
-		for _, driver := range []string{"pg", "postgres.js", "knex", "kysely", "drizzle-pg", "drizzle-postgres.js", "prisma", "typeorm", "typeorm-runner",
-			"sequelize", "mikro-orm", "pg-promise"} {
+		for _, driver := range postgresDrivers {
 			for _, key := range []string{driver + " direct", driver + " pooled"} {
 				for _, m := range [][3]string{
 					{"object", asJSON, `{"snake_case":"C:\\101 ä 😀 $1 ?","a":[null,1.5],"big":9007199254740993,"at":"1970-01-01T00:00:00.000Z"}`},

@@ -108,7 +108,11 @@ class Django(Driver):
         if self.is_sqlite():
             migration.run_on_sqlite(self.execute)
             return
-        statements = migration.for_postgresql(own_transaction=self.tx.get_autocommit())
-        with self.block():
-            for sql in statements:
-                self.execute(sql, ())
+
+        def run_step(statements: list[str]) -> int:
+            with self.block(), self.tx.cursor() as cursor:
+                for sql in statements:
+                    cursor.execute(sql, ())
+                return int(cursor.rowcount)
+
+        migration.run_on_postgresql(run_step, own_transaction=self.tx.get_autocommit())

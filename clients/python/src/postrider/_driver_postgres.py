@@ -43,10 +43,12 @@ class Psycopg(Driver):
         return self.tx.execute(sql, prepare=False)
 
     def migrate(self, migration: Migration) -> Any:
-        statements = migration.for_postgresql(own_transaction=not self.is_open())
-        with self.block():
-            for sql in statements:
-                self.tx.execute(sql, prepare=False)
+        def run_step(statements: list[str]) -> int:
+            with self.block():
+                cursors = [self.command(sql) for sql in statements]
+            return int(cursors[-1].rowcount)  # in a pipeline it is known only now
+
+        migration.run_on_postgresql(run_step, own_transaction=not self.is_open())
 
 
 class AsyncPsycopg(Psycopg):
@@ -67,10 +69,12 @@ class AsyncPsycopg(Psycopg):
             return (await cursor.fetchall())[0][0]
 
     async def migrate(self, migration: Migration) -> None:
-        statements = migration.for_postgresql(own_transaction=not await self.is_open())
-        async with self.block():
-            for sql in statements:
-                await self.tx.execute(sql, prepare=False)
+        async def run_step(statements: list[str]) -> int:
+            async with self.block():
+                cursors = [await self.command(sql) for sql in statements]
+            return int(cursors[-1].rowcount)
+
+        await migration.arun_on_postgresql(run_step, own_transaction=not await self.is_open())
 
 
 class Psycopg2(Driver):
@@ -128,10 +132,13 @@ class Psycopg2(Driver):
         return True
 
     def migrate(self, migration: Migration) -> None:
-        statements = migration.for_postgresql(own_transaction=not self.is_open())
-        with self.block():
-            for sql in statements:
-                self.execute(sql)
+        def run_step(statements: list[str]) -> int:
+            with self.block(), self.tx.cursor() as cursor:
+                for sql in statements:
+                    cursor.execute(sql)
+                return int(cursor.rowcount)
+
+        migration.run_on_postgresql(run_step, own_transaction=not self.is_open())
 
 
 class Asyncpg(Driver):
@@ -149,6 +156,11 @@ class Asyncpg(Driver):
 
     async def migrate(self, migration: Migration) -> None:
         own_transaction = not await self.is_open()
-        async with self.block() if own_transaction else nullcontext():
-            for sql in migration.for_postgresql(own_transaction):
-                await self.tx.execute(sql)
+
+        async def run_step(statements: list[str]) -> int:
+            async with self.block() if own_transaction else nullcontext():
+                tags = [await self.tx.execute(sql) for sql in statements]
+            command, _, rows = tags[-1].partition(" ")  # such as "SELECT 1"
+            return int(rows) if command == "SELECT" else 0
+
+        await migration.arun_on_postgresql(run_step, own_transaction)

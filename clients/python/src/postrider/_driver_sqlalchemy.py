@@ -106,15 +106,22 @@ class SQLAlchemy(Driver):
 
     def migrate(self, migration: Migration) -> Any:
         own_transaction = not self.sync.in_transaction()
-        with self.sync.begin() if own_transaction else nullcontext():
+        begin = self.sync.begin if own_transaction else nullcontext
+
+        def run_step(statements: list[str]) -> int:
+            with begin():
+                last = [self.connection().exec_driver_sql(sql) for sql in statements][-1]
+                return len(last.all()) if last.returns_rows else 0
+
+        with begin():  # a Session tells its database only in a transaction
             connection = self.connection()
             if connection.dialect.name in MYSQL:
                 migration.run_on_mysql(partial(self.execute, connection))
-            elif self.is_sqlite():
+                return
+            if self.is_sqlite():
                 migration.run_on_sqlite(partial(self.execute, connection))
-            else:
-                for sql in migration.for_postgresql(own_transaction):
-                    connection.exec_driver_sql(sql)
+                return
+        migration.run_on_postgresql(run_step, own_transaction)
 
 
 class AsyncSQLAlchemy(SQLAlchemy):

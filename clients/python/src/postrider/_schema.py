@@ -1,11 +1,13 @@
 """Creates and upgrades the tables. schema.json is generated from the Go source."""
 
 import json
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from importlib.resources import files
 
 from . import _mysql, _sqlite, _sqlite_schema
 from ._message import check_text
+from ._sql import quote_schema
 
 # Above this level, the loser of two concurrent migrations would not see the winner's tables.
 _READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
@@ -30,9 +32,31 @@ class Migration:
         self.schema, self.part = schema, "inbox" if inbox_only else "migrate"
         self.shards = shards
 
-    def for_postgresql(self, own_transaction: bool) -> list[str]:
+    def run_on_postgresql(self, run_step: Callable[[list[str]], int], own_transaction: bool) -> None:
+        """`run_step` runs statements in the open transaction, or else in one of their own.
+
+        It returns the number of rows that the last one has selected.
+        """
+        script, install = self._steps(own_transaction)
+        run_step(script)
+        while install and run_step(install) > 0:
+            pass
+
+    async def arun_on_postgresql(self, run_step: Callable[[list[str]], Awaitable[int]], own_transaction: bool) -> None:
+        script, install = self._steps(own_transaction)
+        await run_step(script)
+        while install and await run_step(install) > 0:
+            pass
+
+    def _steps(self, own_transaction: bool) -> tuple[list[str], list[str]]:
+        """Return the script, and the step to repeat after it for as long as it selects a row.
+
+        Under load, nobody gets the locks of all message tables at once. So that step adds one table's trigger.
+        """
+        begin = [_READ_COMMITTED] if own_transaction else []
         script = "\n".join(self.scripts["postgresql"][self.part])
-        return [_READ_COMMITTED, script] if own_transaction else [script]
+        install = f"SELECT 1 WHERE {quote_schema(self.schema)}.commit_install()"
+        return [*begin, script], [] if self.part == "inbox" else [*begin, install]
 
     def run_on_sqlite(self, execute: _mysql.Execute) -> None:
         _sqlite.check_schema(self.schema)

@@ -143,6 +143,9 @@ def migrate(
     """Create or upgrade Postrider's tables. It is safe to run this repeatedly and concurrently.
 
     It joins an open transaction, or else commits its own. On MySQL it always commits, as DDL does.
+
+    Without an open transaction, an upgrade on PostgreSQL commits in steps, so that it holds producers up only
+    briefly. If a step fails, call it again.
     """
     driver, schema = driver_of(connection, is_async=False), _schema(connection, schema)
     if isinstance(driver, Django) and shards is None and not inbox_only:

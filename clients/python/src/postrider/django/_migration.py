@@ -23,5 +23,5 @@ class Upgrade(migrations.Migration):
     """Brings the tables to this package's version. Reversing it keeps them, because they may hold unsent messages."""
 
     versions: dict[str, int]  # those of schema.json when the migration was added
-    atomic = False  # MySQL's DDL commits
+    atomic = False  # MySQL's DDL commits, and PostgreSQL's message tables are locked one at a time
     operations = [migrations.RunPython(_upgrade, migrations.RunPython.noop)]

@@ -1,0 +1,45 @@
+// A key's messages follow their commits, whichever statement a driver sends first. ORDER_URL is a migrated database.
+import { createRequire } from 'node:module';
+import { after, before, describe, test } from 'node:test';
+import pg from 'pg';
+import { drivers } from './drivers.js';
+import { Account, createAccounts, expectCommitOrder, send, typeormEntities, updateWith, withEntity } from './order.js';
+
+const require = createRequire(import.meta.url);
+const url = process.env.ORDER_URL;
+
+describe('the order of commits', () => {
+  const pool = new pg.Pool({ connectionString: url });
+  const database = {
+    pool,
+    waiting: "SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid'",
+    stored: 'SELECT type, key FROM postrider.log_0 ORDER BY seq',
+  };
+  before(() => pool.query(createAccounts));
+  after(() => pool.end());
+
+  for (const [driver, connect] of Object.entries(drivers)) {
+    describe(driver, () => {
+      let d;
+      before(async () => { d = await connect(url, typeormEntities); });
+      after(() => d.close());
+
+      // After a write, an enqueue takes only one statement. With some drivers, that overtakes the update.
+      test('Promise.all([update, enqueue])', () => expectCommitOrder(database, (key) => d.transaction(async (tx) => {
+        await d.sql(tx, "INSERT INTO accounts VALUES (gen_random_uuid(), 'other')");
+        await Promise.all([updateWith(driver, d)(tx, key), send(tx, key)]);
+      })));
+
+      test('enqueue, and then update', () => expectCommitOrder(database, (key) => d.transaction(async (tx) => {
+        await send(tx, key);
+        await updateWith(driver, d)(tx, key);
+      })));
+    });
+  }
+
+  test('an entity that MikroORM writes at the commit', async (t) => {
+    const orm = await require('@mikro-orm/postgresql').MikroORM.init({ clientUrl: url, entities: [Account], ensureDatabase: false });
+    t.after(() => orm.close());
+    await expectCommitOrder(database, withEntity(orm));
+  });
+});
