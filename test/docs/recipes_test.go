@@ -10,6 +10,7 @@ import (
 	osexec "os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,7 +43,8 @@ func TestTheJavaRecipesRun(t *testing.T) {
 		compile = append(compile, saveIn(t, dir, regexp.MustCompile(`(?m)^public (?:final )?class (\w+)`).FindStringSubmatch(source)[1]+".java", source))
 	}
 	runIn(t, ".", nil, compile...)
-	tryRecipe(t, map[string]string{"jdbc": "order.created", "spring": "order.created", "": ""}, func(db, payload string) {
+	created, raced := []string{"order.created"}, []string{"order.deleted", "order.created"}
+	tryRecipe(t, map[string][]string{"jdbc": created, "spring": created, "jdbc race": raced, "spring race": raced, "": {""}}, func(db, payload string) {
 		c, err := pgx.ParseConfig(db)
 		if err != nil {
 			t.Fatal(err)
@@ -58,14 +60,14 @@ func TestTheGoRecipeRuns(t *testing.T) {
 	for i, source := range blocksOf(t, "../../docs/guide/go-sql.md", "go") {
 		command = append(command, saveIn(t, dir, fmt.Sprintf("page%d.go", i), strings.Replace(source, "package shop", "package main", 1)))
 	}
-	tryRecipe(t, map[string]string{"go": "order.created"}, func(db, payload string) {
+	tryRecipe(t, map[string][]string{"go": {"order.created"}}, func(db, payload string) {
 		runIn(t, ".", []string{"DATABASE_URL=" + db}, append(command, payload)...)
 	})
 }
 
 // tryRecipe runs a program that enqueues the payload in a file, and makes one invoice. A relay must
-// then send exactly the messages with these keys and types.
-func tryRecipe(t *testing.T, types map[string]string, run func(db, payload string)) {
+// then send exactly the messages with these keys and types, in each key's order.
+func tryRecipe(t *testing.T, types map[string][]string, run func(db, payload string)) {
 	const payload = `{"b": "C:\\101 ä 😀 ' ?",  "a":1.0}`
 	db := pgtest.Database(t)
 	pool := connect(t, db)
@@ -77,18 +79,19 @@ func tryRecipe(t *testing.T, types map[string]string, run func(db, payload strin
 
 	relay := programs.Start(t, programs.Environment(t, "POSTRIDER_DB="+db), programs.Postrider, "relay", "--http", "off", "--to", "stdout:")
 	var lines []string
+	count := len(slices.Concat(slices.Collect(maps.Values(types))...))
 	programs.Eventually(t, "the relay prints them", nil, func() error {
 		lines = regexp.MustCompile(`\{"id":.*\n`).FindAllString(relay.Output.String(), -1)
-		return programs.Unless(len(lines) >= len(types), "%q", lines)
+		return programs.Unless(len(lines) >= count, "%q", lines)
 	})
 	relay.Stop()
 	var invoices string
 	var stored int
 	err := pool.QueryRow(t.Context(), `SELECT (SELECT string_agg(order_id, ' ') FROM invoices), count(*) FROM postrider.messages`).Scan(&invoices, &stored)
-	if err != nil || invoices != "once" || stored != len(types) {
-		t.Errorf("invoices %q and %d messages, want once and %d: %v", invoices, stored, len(types), err)
+	if err != nil || invoices != "once" || stored != count {
+		t.Errorf("invoices %q and %d messages, want once and %d: %v", invoices, stored, count, err)
 	}
-	sent := map[string]string{}
+	sent := map[string][]string{}
 	for _, line := range lines {
 		var m struct {
 			Topic, Key, Type string
@@ -98,9 +101,9 @@ func tryRecipe(t *testing.T, types map[string]string, run func(db, payload strin
 		if err := json.Unmarshal([]byte(line), &m); err != nil || m.Topic != "orders" || m.ContentType != "application/json" || m.Payload != payload {
 			t.Errorf("the relay sent %s, %v", line, err)
 		}
-		sent[m.Key] = m.Type
+		sent[m.Key] = append(sent[m.Key], m.Type)
 	}
-	if !maps.Equal(sent, types) {
+	if !maps.EqualFunc(sent, types, slices.Equal) {
 		t.Errorf("the relay sent %q, want %q", sent, types)
 	}
 }

@@ -1,6 +1,7 @@
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.UUID;
+import java.util.concurrent.Executors;
 import javax.sql.DataSource;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.dao.DuplicateKeyException;
@@ -38,7 +39,7 @@ public class Main {
         }
     }
 
-    static void withSpring(DataSource db, String json) {
+    static void withSpring(DataSource db, String json) throws Exception {
         var transactions = new JdbcTransactionManager(db);
         try (var context = new AnnotationConfigApplicationContext()) {
             context.registerBean(JdbcTransactionManager.class, () -> transactions);
@@ -58,10 +59,33 @@ public class Main {
                 status.setRollbackOnly();
             });
 
+            followsTheCommits(db, json, "jdbc race", () -> JdbcOrders.place(db, "jdbc race", json));
+            followsTheCommits(db, json, "spring race", () -> shop.place("spring race", json));
+
             var id = UUID.randomUUID();
             fails(RuntimeException.class, "not-null", () -> shop.bill(id, null));
             shop.bill(id, "once");
             shop.bill(id, "twice");
+        }
+    }
+
+    /** Lets place enqueue and then wait for a row. The row's holder enqueues later but commits first, so its message must come first. */
+    static void followsTheCommits(DataSource db, String json, String id, Step place) throws Exception {
+        try (var threads = Executors.newSingleThreadExecutor(); var tx = db.getConnection(); var sql = tx.createStatement()) {
+            sql.execute("INSERT INTO orders VALUES ('" + id + "')");
+            tx.setAutoCommit(false);
+            sql.execute("DELETE FROM orders WHERE id = '" + id + "'");
+            var placed = threads.submit(() -> {
+                place.run();
+                return null;
+            });
+            var waiting = "SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))";
+            while (!placed.isDone() && !sql.executeQuery(waiting).next()) {
+                Thread.sleep(10);
+            }
+            Postrider.enqueue(tx, "orders", id, "order.deleted", json);
+            tx.commit();
+            placed.get();
         }
     }
 
