@@ -101,7 +101,7 @@ func TestTheMigrationLetsConsumersClaim(t *testing.T) {
 }
 
 // A released relay role can make producers notify, and a released writer does so. If the released script
-// runs after the migration, it may take that away, but the writer still enqueues.
+// runs after the migration, it may take the first away.
 func TestReleasedGrantsAndWaking(t *testing.T) {
 	eachSince(t, second, func(t *testing.T, version, kind string) {
 		for _, scriptFirst := range []bool{true, false} {
@@ -115,19 +115,12 @@ func TestReleasedGrantsAndWaking(t *testing.T) {
 			if scriptFirst {
 				arms = as("relay")
 			}
-			if _, err := connect(t, arms).ExecContext(t.Context(), `SELECT setval('postrider.wake_budget', 16)`); err != nil {
-				t.Fatal(err)
+			column(t, connect(t, arms), `SELECT setval('postrider.wake_budget', 1)`)
+			if scriptFirst {
+				expectColumn(t, connect(t, arms), `SELECT budget FROM postrider.idle_state(true)`, "1")
 			}
-			if _, err := connect(t, as("writer")).ExecContext(t.Context(), `SELECT postrider.enqueue('t', '')`); err != nil {
-				t.Fatal(err)
-			}
-			var budget int
-			if err := connect(t, arms).QueryRowContext(t.Context(), `SELECT coalesce(budget, 0) FROM postrider.idle_state(true)`).Scan(&budget); err != nil {
-				t.Fatal(err)
-			}
-			if budget != 15 && (scriptFirst || budget != 0) {
-				t.Errorf("the relay sees a budget of %d", budget)
-			}
+			column(t, connect(t, as("writer")), `SELECT postrider.enqueue('t', '')`)
+			expectColumn(t, connect(t, db), `SELECT last_value FROM postrider.wake_budget`, "0")
 		}
 	}, "postgres")
 }

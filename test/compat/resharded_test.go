@@ -130,7 +130,7 @@ func TestReleasedSleepingRelayIsWoken(t *testing.T) {
 		}
 
 		column(t, connect(t, as("writer")), `SELECT postrider.enqueue('orders', '')::text`)
-		expectColumn(t, handle, budgetSQL, strconv.Itoa(budget-1))
+		expectColumn(t, handle, budgetSQL, "0") // one commit uses all of it
 		ctx, cancel := context.WithTimeout(t.Context(), programs.Patience)
 		defer cancel()
 		if n, err := listener.WaitForNotification(ctx); err != nil || n.Payload != "postrider" {

@@ -25,6 +25,23 @@ func expectColumn(t *testing.T, handle *sql.DB, query string, want ...string) {
 	}
 }
 
+// migrateBesideWriter returns when the migrations are applied. The command goes on, because adding a trigger to a
+// message table waits for its open writers. finish waits for the end.
+func migrateBesideWriter(t *testing.T, admin *sql.DB, db string) (finish func()) {
+	t.Helper()
+	p := programs.Start(t, programs.Environment(t), programs.Postrider, "migrate", "up", "--db", db)
+	p.End(0) // sends no signal
+	programs.Eventually(t, "the migrations are applied", nil, func() error {
+		return programs.Unless(len(column(t, admin, `SELECT oid FROM pg_proc WHERE proname = 'commit_install'`)) > 0, "commit_install is missing")
+	})
+	return func() {
+		t.Helper()
+		if code := p.Code(); code != 0 {
+			t.Fatalf("migrate up: exit code %d", code)
+		}
+	}
+}
+
 // A writer's transaction stays open during the upgrade. testdata/make/a1081b10.go describes the table.
 func TestReleasedCaptureIsUpgraded(t *testing.T) {
 	only(t, fifth, func(t *testing.T, version, kind string) {
@@ -49,8 +66,9 @@ func TestReleasedCaptureIsUpgraded(t *testing.T) {
 					}
 				}
 				write("before")
+				var finish func()
 				if upgrader == "the table's owner" {
-					succeed(t, as("owner"), "migrate", "up")
+					finish = migrateBesideWriter(t, admin, as("owner"))
 					if left := column(t, admin, outdatedCapturesSQL); len(left) != 1 {
 						t.Errorf("the outdated captures are %q", left)
 					}
@@ -58,12 +76,14 @@ func TestReleasedCaptureIsUpgraded(t *testing.T) {
 					column(t, application, `SELECT postrider.capture_upgrade()`)
 				} else {
 					write("during")
-					succeed(t, db, "migrate", "up")
+					finish = migrateBesideWriter(t, admin, db)
+					expectColumn(t, admin, outdatedCapturesSQL)
 				}
 				write("after")
 				if err := tx.Commit(); err != nil {
 					t.Fatal(err)
 				}
+				finish()
 
 				expectColumn(t, admin, outdatedCapturesSQL)
 				expectColumn(t, admin, captureSettingsSQL, settings...)

@@ -34,6 +34,7 @@ writer
   capture_upgrade: EXECUTE
   capture_watch: EXECUTE
   checked_payload: EXECUTE
+  commit_install: EXECUTE
   enqueue: EXECUTE
   enqueue_message: EXECUTE
   enqueue_text: EXECUTE
@@ -57,6 +58,7 @@ relay
   capture_trigger: EXECUTE
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
+  commit_install: EXECUTE
   cursor: SELECT, INSERT every, UPDATE every, LOCK
   fire_timers: EXECUTE
   fleet: SELECT, INSERT every, UPDATE every, DELETE, LOCK
@@ -88,6 +90,7 @@ viewer
   capture_trigger: EXECUTE
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
+  commit_install: EXECUTE
   cursor: SELECT
   fleet: SELECT
   gap: SELECT
@@ -120,6 +123,7 @@ operator
   capture_trigger: EXECUTE
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
+  commit_install: EXECUTE
   cursor: SELECT, UPDATE (pos unsettled token lease_until seen coverage), DELETE, LOCK
   fleet: SELECT
   gap: SELECT, DELETE, LOCK
@@ -148,6 +152,7 @@ consumer
   capture_trigger: EXECUTE
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
+  commit_install: EXECUTE
   idle_state: EXECUTE
   inbox: SELECT, INSERT every, DELETE, LOCK
   inbox_claim: EXECUTE
@@ -162,6 +167,7 @@ stranger
   capture_trigger: EXECUTE
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
+  commit_install: EXECUTE
   idle_state: EXECUTE
   wake_budget: SELECT, nextval, setval
 `
