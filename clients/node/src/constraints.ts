@@ -8,15 +8,20 @@ type Violations = Record<string, { code: string; message: string }>;
 
 // SET CONSTRAINTS runs the pending checks. Each block ends with an error, whose rollback restores the constraints'
 // modes and makes the checks pending again. No error may reach the driver: postgres.js would fail the transaction.
+// The outbox's own trigger never fails. If it is the only one, nothing is checked: ALL would run it for each message.
 const probe = `DO $probe$
 DECLARE
   target text;
   violations jsonb := '{}';
 BEGIN
   FOR target IN
-    SELECT 'ALL' UNION ALL
-    SELECT format('%s.%I', connamespace::regnamespace, conname) FROM pg_catalog.pg_constraint
-    WHERE condeferrable AND has_schema_privilege(connamespace, 'USAGE')
+    WITH others AS (
+      SELECT connamespace, conname FROM pg_catalog.pg_constraint
+      WHERE condeferrable AND NOT (conname = 'commit_order' AND conrelid::regclass::text ~ '(^|[.])log_[0-9]+$')
+    )
+    SELECT 'ALL' WHERE EXISTS (TABLE others) UNION ALL
+    SELECT format('%s.%I', connamespace::regnamespace, conname) FROM others
+    WHERE has_schema_privilege(connamespace, 'USAGE')
   LOOP
     BEGIN
       EXECUTE format('SET CONSTRAINTS %s IMMEDIATE', target);

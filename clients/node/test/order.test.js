@@ -1,7 +1,10 @@
 // A key's messages follow their commits, whichever statement a driver sends first. ORDER_URL is a migrated database.
+import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
+import { transaction } from 'postrider';
+import { drain } from 'postrider/testing';
 import { drivers } from './drivers.js';
 import { Account, createAccounts, expectCommitOrder, send, typeormEntities, updateWith, withEntity } from './order.js';
 
@@ -36,6 +39,14 @@ describe('the order of commits', () => {
       })));
     });
   }
+
+  // The trigger shows by using up the budget of a sleeping relay.
+  test('drain leaves the trigger to the commit', () => transaction(pool, async (tx) => {
+    await tx.query("SELECT setval('postrider.wake_budget', 1)");
+    await send(tx, 'drained');
+    assert.equal(await drain(tx, { name: 'a', topics: ['ordered'], async handler() {} }), 1);
+    assert.deepEqual((await tx.query('SELECT last_value FROM postrider.wake_budget')).rows, [{ last_value: '1' }]);
+  }));
 
   test('an entity that MikroORM writes at the commit', async (t) => {
     const orm = await require('@mikro-orm/postgresql').MikroORM.init({ clientUrl: url, entities: [Account], ensureDatabase: false });

@@ -7,15 +7,18 @@ It covers all rows of the transaction, so a constraint that the test's own rows 
 from ._drivers import Driver
 
 # Notes in a setting of the transaction which constraints hold: ALL, or else their names.
+# The outbox's own trigger never fails. If it is the only one, nothing is checked: ALL would run it for each message.
 NOTE = """DO $$
 DECLARE
     candidate text;
     holding text[] := '{}';
-BEGIN
-    FOREACH candidate IN ARRAY 'ALL'::text || ARRAY(
+    names text[] := ARRAY(
         SELECT DISTINCT connamespace::regnamespace::text || '.' || quote_ident(conname)
         FROM pg_constraint WHERE condeferrable AND NOT pg_is_other_temp_schema(connamespace)
-    ) LOOP
+            AND NOT (conname = 'commit_order' AND conrelid::regclass::text ~ '(^|[.])log_[0-9]+$')
+    );
+BEGIN
+    FOREACH candidate IN ARRAY CASE WHEN names = '{}' THEN names ELSE 'ALL'::text || names END LOOP
         BEGIN
             EXECUTE 'SET CONSTRAINTS ' || candidate || ' IMMEDIATE';
             RAISE SQLSTATE 'UNDO0';

@@ -14,6 +14,7 @@ from test_database import rolled_back
 
 import postrider
 from postrider import Message
+from postrider.testing import drain
 
 PATIENCE_SECONDS = 120
 
@@ -110,3 +111,15 @@ class Sync(WithoutAutoflush, unittest.TestCase):
 
 class Async(WithoutAutoflush, unittest.TestCase):
     kind = drivers.AsyncSessionOnAsyncpg  # on MySQL it uses aiomysql
+
+
+@unittest.skipIf(MYSQL, "MySQL has no trigger at commit")
+class Drain(unittest.TestCase):
+    def test_it_leaves_the_trigger_to_the_commit(self) -> None:
+        """The trigger shows by using up the budget of a sleeping relay."""
+        topic = postrider.Topic("ordered", dict)
+        with rolled_back(drivers.Django("admin")) as tx:
+            admin("SELECT setval('postrider.wake_budget', 1)")
+            topic.enqueue(tx, "drained", {})
+            self.assertEqual(drain(tx, topic.handle("a")(lambda tx, message: None)), 1)
+            self.assertEqual(admin("SELECT last_value FROM postrider.wake_budget"), [(1,)])
