@@ -80,8 +80,13 @@ func TestDoctorSaysWhyNothingWakesARelay(t *testing.T) {
 	mend := p.expectWake("warning", "revoked")
 	run(mend[len(mend)-1])
 	p.expectWake("ok", "notifications wake a sleeping relay")
+
+	// A superuser keeps every privilege, so another role must own the trigger's function.
 	run(`REVOKE EXECUTE ON FUNCTION pg_notify FROM PUBLIC`)
-	mend = p.expectWake("error", "cannot enqueue")
-	run(mend[len(mend)-1])
-	p.expectWake("ok", "lacks the check")
+	role(t, owner, "NOLOGIN", `ALTER FUNCTION postrider.commit_trigger OWNER TO {role}`)
+	p.expectWake("ok", "may not call pg_notify")
+	run(`ALTER FUNCTION postrider.commit_trigger OWNER TO CURRENT_USER`)
+
+	run(`ALTER TABLE postrider.log_1 DISABLE TRIGGER commit_order`)
+	p.expectWake("ok", "lacks the trigger commit_order")
 }
