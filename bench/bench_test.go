@@ -108,7 +108,7 @@ func TestEverySection(t *testing.T) {
 	if kafkaServer() == "kafka" {
 		ids, debezium = ids+","+debeziumID, []string{debeziumName}
 	}
-	tables := document(t, "slow", "depth", "sent", "held", "relays", "producers", "wakecost", "latency", "trickle", "brokers", "receivers", "kafka",
+	tables := document(t, "slow", "depth", "sent", "held", "relays", "producers", "commit", "latency", "trickle", "brokers", "receivers", "kafka",
 		"--contenders", ids, "--n", "300", "--depths", "400", "--sent", "500", "--connections", "2",
 		"--rate", "100", "--span", "300ms", "--answers", "100")
 	for title, want := range map[string][]string{
@@ -120,7 +120,8 @@ func TestEverySection(t *testing.T) {
 		"Slow receivers of webhooks":                                 {"0s", "100ms"},
 		"Two relays":                                                 {"postrider"},
 		"Producers":                                                  {"order alone", "order + bare table", "order + postrider's Writer, Pgx", "order + postrider.enqueue()", "order + adopted table", "order + bare table, database/sql", "order + postrider's Writer, database/sql", "order + postrider's Writer, DirectSQL"},
-		"What waking costs producers":                                {"Writer, Pgx, without waking", "Writer, Pgx", "postrider.enqueue(), without waking", "postrider.enqueue()"},
+		"The trigger at commit":                                      {"Writer, Pgx, 0.7.0", "Writer, Pgx", "postrider.enqueue(), 0.7.0", "postrider.enqueue()"},
+		"Many messages in one transaction":                           {"30", "30", "300", "300"},
 		"Commit to publish at 100 messages/s":                        append([]string{"postrider, source wal", "postrider"}, debezium...),
 		"Trickle of 2 messages/s":                                    {"postrider", "postrider, source wal"},
 		"Publishers beside their client libraries":                   {"kafka", "nats", "rabbitmq", "redis", "sqs", "eventbridge", "pubsub", "webhook"},

@@ -22,7 +22,7 @@
 //
 // Section idle has what installations without messages cost their database, beside River and pg-boss.
 // Section wake has the latency of their first message, beside River and Graphile Worker.
-// Section wakecost has what producers pay for waking a relay.
+// Section commit has what producers pay for the trigger at commit.
 //
 // Section enqueue has what a message adds to a transaction in Node.js and Python.
 //
@@ -162,7 +162,7 @@ func parse(args []string) (options, error) {
 	flags.IntVar(&o.installations, "installations", 25, "how many of each contender wait at the same time in section wake, each with its own database")
 	flags.IntVar(&o.silences, "silences", 2, "how many silences section wake measures, instead of rounds")
 	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
-	numbers(flags, &o.connections, "connections", "8,32", "`numbers` of connections in the sections producers and wakecost")
+	numbers(flags, &o.connections, "connections", "8,32", "`numbers` of connections in the sections producers and commit")
 	numbers(flags, &o.answers, "answers", "200,1000,3000,20000", "`milliseconds` that an answer takes in section receivers")
 	numbers(flags, &o.routes, "routes", "1,100,1000", "`numbers` of routes in section routes")
 	flags.IntVar(&o.sent, "sent", 5_000_000, "published rows in section sent")
@@ -263,7 +263,7 @@ var sections = []section{
 	{"trickle", (*bench).trickleSection},
 	{"idle", (*bench).idleSection},
 	{"wake", (*bench).wakeSection},
-	{"wakecost", (*bench).wakeCostSection},
+	{"commit", (*bench).commitSection},
 	{"routes", (*bench).routesSection},
 	{"wal", (*bench).walSection},
 	{"retention", (*bench).retentionSection},

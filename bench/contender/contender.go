@@ -172,7 +172,7 @@ var Followers = []Entry{
 }
 
 // All are the entries of all lists.
-var All = slices.Concat(Entries, Waking, Producers, WakeCost, Backlogs, Followers, Handlers)
+var All = slices.Concat(Entries, Waking, Producers, CommitCost, Backlogs, Followers, Handlers)
 
 // Find returns the entry of an id.
 func Find(id string) (Entry, error) {

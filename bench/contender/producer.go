@@ -26,8 +26,8 @@ type Producer struct {
 	SQL bool
 	// Shards is the field of pgstore.DirectSQL. With 0, pgstore.AnySQL enqueues.
 	Shards int
-	// NoWaking drops the constraint that wakes a sleeping relay.
-	NoWaking bool
+	// Released gives the tables the check of release 0.7.0, instead of the trigger at commit.
+	Released bool
 }
 
 // Enqueue is a way to write a message in the order's transaction.
@@ -56,13 +56,26 @@ var Producers = []Entry{
 	{"produce_sql_shards", "order + postrider's Writer, DirectSQL", "a plain INSERT", "", Producer{Enqueue: EnqueueWriter, SQL: true, Shards: pgstore.DefaultShards}},
 }
 
-// WakeCost are pairs of producers: first without the constraint that wakes a sleeping relay, then with it.
-var WakeCost = []Entry{
-	{"writer_no_waking", "Writer, Pgx, without waking", "", "", Producer{Enqueue: EnqueueWriter, NoWaking: true}},
-	{"writer_waking", "Writer, Pgx", "", "", Producer{Enqueue: EnqueueWriter}},
-	{"function_no_waking", "postrider.enqueue(), without waking", "", "", Producer{Enqueue: EnqueueFunction, NoWaking: true}},
-	{"function_waking", "postrider.enqueue()", "", "", Producer{Enqueue: EnqueueFunction}},
+// CommitCost are pairs of producers: first as in release 0.7.0, then with the trigger at commit.
+var CommitCost = []Entry{
+	{"writer_released", "Writer, Pgx, 0.7.0", "", "", Producer{Enqueue: EnqueueWriter, Released: true}},
+	{"writer_trigger", "Writer, Pgx", "", "", Producer{Enqueue: EnqueueWriter}},
+	{"function_released", "postrider.enqueue(), 0.7.0", "", "", Producer{Enqueue: EnqueueFunction, Released: true}},
+	{"function_trigger", "postrider.enqueue()", "", "", Producer{Enqueue: EnqueueFunction}},
 }
+
+// releasedSQL drops the triggers, and adds the check with which the migration 0017_wake woke relays.
+const releasedSQL = `DROP FUNCTION postrider.commit_trigger CASCADE;
+	ALTER DOMAIN postrider.message_topic ADD CONSTRAINT wake_relays CHECK (CASE
+		WHEN NOT has_sequence_privilege('postrider.wake_budget'::regclass, 'SELECT') THEN true
+		WHEN coalesce(pg_sequence_last_value('postrider.wake_budget'), 0) = 0 THEN true
+		WHEN NOT has_sequence_privilege('postrider.wake_budget'::regclass, 'UPDATE') THEN true
+		WHEN current_setting('transaction_read_only') = 'on' THEN true
+		WHEN current_setting('max_prepared_transactions') <> '0' THEN true
+		WHEN current_setting('synchronous_standby_names') <> '' THEN true
+		WHEN pg_notification_queue_usage() > 0.5 THEN true
+		WHEN setval('postrider.wake_budget', greatest(pg_sequence_last_value('postrider.wake_budget') - 1, 0)) IS NULL THEN true
+		ELSE pg_notify('postrider_wake', 'postrider') IS NOT NULL END) NOT VALID`
 
 const (
 	ordersTable = `CREATE TABLE orders (
@@ -95,8 +108,8 @@ func (p Producer) Setup(ctx context.Context, db *pgxpool.Pool) error {
 		return err
 	}
 	switch {
-	case p.NoWaking:
-		return exec(ctx, db, "ALTER DOMAIN postrider.message_topic DROP CONSTRAINT wake_relays")
+	case p.Released:
+		return exec(ctx, db, releasedSQL)
 	case p.Enqueue == EnqueueAdopted:
 		return adopt(ctx, db.Config().ConnString(), "bare_outbox")
 	}

@@ -54,7 +54,7 @@ const (
 	aPoll         = "UNION ALL SELECT -1"
 	aSleepingPoll = "idle_state\"("
 	aRead         = "BETWEEN"
-	anArming      = "'test'::"
+	anArming      = "pg_notify($2, $3)"
 	aTimerSearch  = "next_timer("
 	aRosterRead   = "AS roster"
 	aLookForDue   = "RECURSIVE earliest"
@@ -180,7 +180,7 @@ func TestAMessageWakesASleepingRelay(t *testing.T) {
 	s.await("the listener ends with the relay", func() bool { return s.listeners() == 0 && s.relayPool.Stat().AcquiredConns() == 0 })
 }
 
-// Only the first messages notify. A pause of the test's own load may let the relay fall asleep again.
+// Only the first commit notifies, and each arming. A pause of the test's own load may let the relay fall asleep again.
 func TestNoCommitNotifiesUnderSteadyLoad(t *testing.T) {
 	s := startSleeper(t)
 	s.awaitSleep()
@@ -192,12 +192,12 @@ func TestNoCommitNotifiesUnderSteadyLoad(t *testing.T) {
 		}
 		return count(), len(s.statements.times(anArming, began))
 	}
-	if notified, armings := load(20); notified == 0 || notified > 16*(1+armings) {
+	if notified, armings := load(20); notified == 0 || notified > 2*(1+armings) {
 		t.Errorf("%d of the first commits have notified, with %d armings", notified, armings)
 	}
 	s.await("300 commits pass without a notification", func() bool {
 		notified, armings := load(300)
-		if armings == 0 && notified > 16 {
+		if armings == 0 && notified > 2 {
 			t.Fatalf("%d commits have notified", notified)
 		}
 		return notified == 0 && s.listeners() == 0 // under load the relay needs no listener
@@ -209,7 +209,7 @@ func TestNoCommitNotifiesUnderSteadyLoad(t *testing.T) {
 func TestAMessageWithoutANotificationArrivesWithTheNextPoll(t *testing.T) {
 	s := startSleeper(t)
 	s.awaitSleep()
-	s.exec(`ALTER DOMAIN {s}.message_topic DROP CONSTRAINT wake_relays`)
+	s.exec(`DROP FUNCTION {s}.commit_trigger CASCADE`)
 	s.awaitSleep()
 	s.enqueue(1, "orders")
 	committed := time.Now()
@@ -245,10 +245,38 @@ func TestAnOpenTransactionKeepsTheRelayAwake(t *testing.T) {
 	s.awaitSleep()
 }
 
+// The relay has seen the message's number, and has armed again, before the commit uses the budget up.
+func TestARelayFallsAsleepAfterALongTransaction(t *testing.T) {
+	s := startSleeper(t)
+	s.awaitSleep()
+	tx, err := s.pool.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tx.Rollback(t.Context()) //nolint:errcheck
+	if _, err := tx.Exec(t.Context(), `SELECT postrider.enqueue('orders', '{}')`); err != nil {
+		t.Fatal(err)
+	}
+	enqueued := time.Now()
+	s.await("the relay has armed again", func() bool {
+		armings := s.statements.times(anArming, enqueued)
+		return len(armings) > 0 && len(s.statements.times(aSleepingPoll, armings[0])) > 3
+	})
+	committing := time.Now()
+	if err := tx.Commit(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.await("the relay arms", func() bool { return len(s.statements.times(anArming, committing)) > 0 })
+	armed := s.statements.times(anArming, committing)[0]
+	if polls := slices.DeleteFunc(s.statements.times(aSleepingPoll, committing), armed.Before); len(polls) > 20 {
+		t.Errorf("that took %d polls", len(polls))
+	}
+	s.awaitSleep()
+}
+
 func TestARelayStaysAwakeIfProducersCannotNotify(t *testing.T) {
 	for name, sql := range map[string]string{
 		"no privilege on the sequence": `REVOKE UPDATE ON SEQUENCE {s}.wake_budget FROM PUBLIC`,
-		"no budget":                    `SELECT setval('{s}.wake_budget', 0)`,
 		"no function":                  `ALTER FUNCTION {s}.idle_state RENAME TO other`,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/conformance"
@@ -95,7 +96,12 @@ func poolAt(t testing.TB, url string) *pgxpool.Pool {
 	return pool
 }
 
-func exec(t testing.TB, db pgstore.DB, sql string, args ...any) {
+// execer is a pool, a connection or a transaction.
+type execer interface {
+	Exec(context.Context, string, ...any) (pgconn.CommandTag, error)
+}
+
+func exec(t testing.TB, db execer, sql string, args ...any) {
 	t.Helper()
 	if _, err := db.Exec(t.Context(), sql, args...); err != nil {
 		t.Fatalf("%s: %v", sql, err)

@@ -70,13 +70,13 @@ func TestUpgradeFromTheFirstVersion(t *testing.T) {
 		}
 	}
 	enqueue()
-	if _, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Timeout: time.Millisecond}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = pgstore.Migrate(t.Context(), pool, pgstore.Options{Timeout: time.Millisecond})
+	wantError(t, err, "the migrations are applied") // only the triggers wait for the transaction
 	enqueue()
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Error(err)
 	}
+	mustAnswer[[]string](t)(pgstore.Migrate(t.Context(), pool, pgstore.Options{}))
 	if status, err := pgstore.StatusWith(t.Context(), first, pool, ""); !errors.Is(err, pgstore.ErrNewerSchema) {
 		t.Errorf("as the first version sees the tables: %+v, %v", status, err)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -47,9 +46,12 @@ func TestNoMigrationReadsOrRewritesAMessageTable(t *testing.T) {
 	err := pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
 		_, locked := tx.Exec(t.Context(), `LOCK TABLE postrider.log_0 IN EXCLUSIVE MODE`)
 		read := tx.QueryRow(t.Context(), filesSQL).Scan(&before)
-		_, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Timeout: 10 * time.Second})
-		return errors.Join(locked, read, err, tx.QueryRow(t.Context(), filesSQL).Scan(&after))
+		_, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Timeout: 1})
+		wantError(t, err, "the migrations are applied") // only the trigger needs a lock
+		return errors.Join(locked, read)
 	})
+	mustAnswer[[]string](t)(pgstore.Migrate(t.Context(), pool, pgstore.Options{}))
+	after = textOf(t, pool, filesSQL)
 	if err != nil || before != after {
 		t.Errorf("the files were %s, and are %s: %v", before, after, err)
 	}

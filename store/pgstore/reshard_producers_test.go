@@ -176,7 +176,7 @@ func TestReshardSucceedsBesideTransactionsThatSpanAllShards(t *testing.T) {
 func TestAProducerThatReadsTheViewDoesNotWaitForAReshard(t *testing.T) {
 	t.Parallel()
 	pool := migrated(t, pgstore.Options{Shards: 1})
-	producer := connectAndRun(t, pool, `BEGIN; SELECT postrider.schedule('t', '{}', 'k', not_before => now())`)
+	producer := connectAndRun(t, pool, `BEGIN; SELECT pg_sequence_last_value('postrider.wake_budget')`)
 	done := make(chan error)
 	go func() {
 		_, err := pgstore.NewAdmin(pool, "").Resharder().Run(t.Context(), splitOptions(2))

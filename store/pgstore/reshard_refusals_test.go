@@ -80,7 +80,7 @@ func TestReshardRefusesARoleThatOwnsNothing(t *testing.T) {
 
 func TestReshardRefusesBesideASlotThatMayCopyTheOutbox(t *testing.T) {
 	t.Parallel()
-	pool := migratedOn(t, pgtest.Server(t, "wal_level=logical"))
+	pool := migratedOn(t, pgtest.Server(t, "wal_level=logical"), 4)
 	exec(t, pool, `SELECT pg_create_logical_replication_slot('move', 'pgoutput')`)
 	exec(t, pool, `CREATE PUBLICATION stream FOR TABLE postrider.log_0`)
 	splitTo(t, pool, "", 8)

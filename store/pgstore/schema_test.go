@@ -32,6 +32,15 @@ func runStatement(t *testing.T, db pgstore.DB, sql string) error {
 	return rows.Err()
 }
 
+// runPackaged migrates as the packages do.
+func runPackaged(t *testing.T, db pgstore.DB, lines []string, o pgstore.Options) error {
+	err := runStatement(t, db, packaged(lines, o))
+	for more := true; more && err == nil; {
+		err = db.QueryRow(t.Context(), `SELECT `+o.Schema.Table("commit_install")+`()`).Scan(&more)
+	}
+	return err
+}
+
 // eachMigrator runs test with each way to migrate.
 func eachMigrator(t *testing.T, test func(t *testing.T, migrate func(pgstore.DB, pgstore.Options) error)) {
 	testsize.Slow(t)
@@ -49,7 +58,7 @@ func eachMigrator(t *testing.T, test func(t *testing.T, migrate func(pgstore.DB,
 	})
 	t.Run("package", func(t *testing.T) {
 		lines := vectors.ReadSchema(t, "postgresql").Migrate
-		test(t, func(db pgstore.DB, o pgstore.Options) error { return runStatement(t, db, packaged(lines, o)) })
+		test(t, func(db pgstore.DB, o pgstore.Options) error { return runPackaged(t, db, lines, o) })
 	})
 }
 
@@ -72,6 +81,7 @@ func wantSameSchema(t *testing.T, got, want pgstore.DB, schema pgstore.Schema) {
 		SELECT concat(pg_get_functiondef(oid), proacl IS NULL, CASE WHEN prosecdef AND proname IN ('enqueue', 'takes_topic') THEN concat(proacl, proowner) END) FROM pg_proc WHERE pronamespace = (TABLE s)
 		UNION ALL SELECT concat(relname, relacl, pg_get_viewdef(oid), pg_get_indexdef(oid)) FROM pg_class WHERE relnamespace = (TABLE s)
 		UNION ALL SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = (TABLE s)
+		UNION ALL SELECT concat(seqrelid::regclass, seqmax) FROM pg_sequence JOIN pg_class ON oid = seqrelid WHERE relnamespace = (TABLE s)
 		UNION ALL SELECT concat(table_name, column_name, udt_name, domain_name, column_default) FROM information_schema.columns WHERE table_schema = $1
 		UNION ALL SELECT name || value FROM ` + schema.Table("meta") + `) AS lines (line)`
 	if diff := cmp.Diff(textOf(t, want, query, schema.Name()), textOf(t, got, query, schema.Name())); diff != "" {
@@ -240,11 +250,11 @@ func TestSchemaOfAPackageWithTheInboxFirst(t *testing.T) {
 
 func TestSchemaOfAPackageWaitsForLocksAndFindsTheShards(t *testing.T) {
 	testsize.Slow(t)
-	pool, sql := atVersion(t, 1, 3), packaged(vectors.ReadSchema(t, "postgresql").Migrate, pgstore.Options{})
+	pool, lines := atVersion(t, 1, 3), vectors.ReadSchema(t, "postgresql").Migrate
 	done := make(chan error, 1)
 	wantError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
 		_, err := tx.Exec(t.Context(), `SELECT FROM postrider.cursor`)
-		go func() { done <- runStatement(t, pool, sql) }()
+		go func() { done <- runPackaged(t, pool, lines, pgstore.Options{}) }()
 		await(t, "the migration pauses", func() bool {
 			return textOf(t, pool, `SELECT count(*)::text FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname = current_database()`) == "1"
 		})

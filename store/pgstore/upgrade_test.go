@@ -185,7 +185,7 @@ func TestUpgradeWaitsForALongTransaction(t *testing.T) {
 // A prepared transaction, which no process has, is named too.
 func TestUpgradeNamesAPreparedTransaction(t *testing.T) {
 	t.Parallel()
-	pool := migratedOn(t, pgtest.Server(t, pgtest.TwoPhase))
+	pool := migratedOn(t, pgtest.Server(t, pgtest.TwoPhase), 4)
 	name := "order " + time.Now().Format(time.RFC3339Nano)
 	exec(t, pool, `BEGIN; SELECT postrider.enqueue('t', ''); PREPARE TRANSACTION '`+name+`'`, pgx.QueryExecModeSimpleProtocol)
 	unnamed := strings.Replace(additive, "-- postrider:locks", "-- ", 1) // a lock that only its statement asks for

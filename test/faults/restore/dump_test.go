@@ -19,6 +19,7 @@ var dumps = map[string]string{
 	"schema":        `pg_dump --schema=postrider --no-unlogged-table-data --file=dump "$SHOP"; psql --quiet --set=ON_ERROR_STOP=1 --file=dump "$RESTORED" >/dev/null`,
 	"directory":     `pg_dump --format=directory --jobs=2 --file=dump "$SHOP"; pg_restore --jobs=2 --exit-on-error --dbname="$RESTORED" dump`,
 	"data only":     `postrider migrate up --db "$RESTORED"; psql --quiet --command='TRUNCATE postrider.meta' "$RESTORED"; pg_dump --data-only --schema=postrider --file=dump "$SHOP"; psql --quiet --set=ON_ERROR_STOP=1 --file=dump "$RESTORED" >/dev/null`,
+	"clean":         `pg_dump --format=custom --file=dump "$SHOP"; for into in empty used; do pg_restore --clean --if-exists --single-transaction --dbname="$RESTORED" dump; done`,
 	"as it is told": "",
 }
 
@@ -43,8 +44,8 @@ func documented(t *testing.T) string {
 // everything else is, and what is enqueued afterwards; also when the new
 // cluster's ids have come to where the old one's were.
 func TestDumpIntoAFreshCluster(t *testing.T) {
-	names := []string{"as it is told", "data only", "plain", "schema", "custom", "directory"}
-	for _, name := range names[:testsize.Pick(2, len(names))] {
+	names := []string{"as it is told", "data only", "clean", "plain", "schema", "custom", "directory"}
+	for _, name := range names[:testsize.Pick(3, len(names))] {
 		commands := dumps[name]
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

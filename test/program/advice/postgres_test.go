@@ -89,6 +89,11 @@ func postgresIncidents() []incident {
 			fixes: map[string]fix{"ALTER TABLE ALTER": {}},
 		},
 		{
+			name: "PostgreSQL, dropped trigger", open: onPostgres, problem: table,
+			stage: changeTable(`DROP TRIGGER commit_order ON postrider.log_0`),
+			fixes: map[string]fix{"migrate": {}},
+		},
+		{
 			name: "PostgreSQL, sequence set back", open: onPostgres, problem: table,
 			stage: changeTable(`SELECT setval('postrider.log_0_seq', 2)`),
 			// Status does not see the bystander's unrouted message while that is beyond the sequence.
