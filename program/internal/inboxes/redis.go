@@ -48,8 +48,10 @@ func openRedis(_ context.Context, at Address) (*Inbox, error) {
 	}
 	search := func(ctx context.Context, consumer string) (bool, error) {
 		keys := client.Scan(ctx, 0, keysOf(prefix, consumer), redisScanCount).Iterator()
-		found := keys.Next(ctx)
-		return found, keys.Err()
+		for range keys.Vals(ctx) {
+			return true, nil
+		}
+		return false, keys.Err()
 	}
 	scheme, _, _ := strings.Cut(server, ":")
 	name := fmt.Sprintf("%s://%s/%d", scheme, client.Options().Addr, client.Options().DB)
