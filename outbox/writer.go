@@ -122,9 +122,9 @@ func violatesPayloadCheck(err error) bool {
 }
 
 // LockKeys makes transactions that enqueue under the same keys run one after the other.
-// Then the order of enqueueing is the order of commits.
+// Then each builds its payloads from what the earlier ones have committed.
 //
-// Call it once, with all keys, before you read anything that the order depends on. The locks
+// Call it once, with all keys, before you read anything that a payload depends on. The locks
 // end with the transaction. You do not need LockKeys if the transaction already holds a row
 // lock on the entity that the key identifies.
 //

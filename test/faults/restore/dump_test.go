@@ -19,7 +19,7 @@ var dumps = map[string]string{
 	"schema":        `pg_dump --schema=postrider --no-unlogged-table-data --file=dump "$SHOP"; psql --quiet --set=ON_ERROR_STOP=1 --file=dump "$RESTORED" >/dev/null`,
 	"directory":     `pg_dump --format=directory --jobs=2 --file=dump "$SHOP"; pg_restore --jobs=2 --exit-on-error --dbname="$RESTORED" dump`,
 	"data only":     `postrider migrate up --db "$RESTORED"; psql --quiet --command='TRUNCATE postrider.meta' "$RESTORED"; pg_dump --data-only --schema=postrider --file=dump "$SHOP"; psql --quiet --set=ON_ERROR_STOP=1 --file=dump "$RESTORED" >/dev/null`,
-	"clean":         `pg_dump --format=custom --file=dump "$SHOP"; for into in empty used; do pg_restore --clean --if-exists --single-transaction --dbname="$RESTORED" dump; done`,
+	"clean":         `postrider migrate up --large-payloads --db "$SHOP"; pg_dump --format=custom --file=dump "$SHOP"; for into in empty used; do pg_restore --clean --if-exists --single-transaction --dbname="$RESTORED" dump; done`,
 	"as it is told": "",
 }
 
