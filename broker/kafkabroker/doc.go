@@ -103,6 +103,6 @@
 //
 // # Tests
 //
-// The tests run on Apache Kafka 4.4, with one node and with three. Injected errors come from kfake,
+// The tests run on Apache Kafka 4.3, with one node and with three. Injected errors come from kfake,
 // the in-memory broker of the client library.
 package kafkabroker

@@ -8,8 +8,8 @@
   <packaging>pom</packaging>
 
   <properties>
-    <debezium.version>3.8.0.Final</debezium.version>
-    <kafka.version>4.4.0</kafka.version>
+    <debezium.version>3.7.1.Final</debezium.version>
+    <kafka.version>4.1.0</kafka.version>
   </properties>
 
   <dependencies>
