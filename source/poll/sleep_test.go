@@ -2,6 +2,7 @@ package poll_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -209,7 +210,9 @@ func TestNoCommitNotifiesUnderSteadyLoad(t *testing.T) {
 func TestAMessageWithoutANotificationArrivesWithTheNextPoll(t *testing.T) {
 	s := startSleeper(t)
 	s.awaitSleep()
-	s.exec(`DROP FUNCTION {s}.commit_trigger CASCADE`)
+	for shard := range 4 {
+		s.exec(fmt.Sprintf(`ALTER TABLE {s}.log_%d DISABLE TRIGGER commit_order`, shard))
+	}
 	s.awaitSleep()
 	s.enqueue(1, "orders")
 	committed := time.Now()

@@ -3,6 +3,8 @@ package pgstore
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -30,6 +32,10 @@ func (h history) installTriggers(ctx context.Context, db DB, opts Options) (inst
 	const undone = "the migrations are applied, but not every message table has got its trigger"
 	for len(h) >= triggersSince {
 		steps, err := retryMigration(ctx, db, opts, undone, h.attemptTrigger)
+		if errors.Is(err, ErrLocked) {
+			err = fmt.Errorf("%w. If long transactions always overlap, let producers wait for them. Repeat this until it returns false: %s",
+				err, opts.Schema.sql(`SELECT {s}.commit_install(max_pause => '10 s')`))
+		}
 		if err != nil || len(steps) == 0 {
 			return installed, err
 		}

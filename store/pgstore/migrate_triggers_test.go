@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,8 @@ import (
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
 )
+
+const insertSQL = `INSERT INTO postrider.log_%d (id, topic, payload) VALUES (gen_random_uuid(), 't', '')`
 
 // wantTriggers compares the message tables that have their trigger.
 func wantTriggers(t *testing.T, db pgstore.DB, want string) {
@@ -81,7 +84,6 @@ func TestThePrintedScriptAddsEachTrigger(t *testing.T) {
 func TestAnOpenProducerDelaysOnlyTheTriggerOfItsTable(t *testing.T) {
 	t.Parallel()
 	pool := atVersion(t, 17, 4)
-	const insertSQL = `INSERT INTO postrider.log_%d (id, topic, payload) VALUES (gen_random_uuid(), 't', '')`
 	tx := beginForTest(t, pool)
 	exec(t, tx, fmt.Sprintf(insertSQL, 2))
 	_, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Timeout: 1})
@@ -108,6 +110,45 @@ func TestAnOpenProducerDelaysOnlyTheTriggerOfItsTable(t *testing.T) {
 	}
 	wantFinding(t, pool, "")
 	wantSameSchema(t, pool, migrated(t, pgstore.Options{}), "")
+}
+
+// A producer that waits for the first table has the second. Any wait for that one would be a deadlock.
+func TestATransactionThatAddsAllTriggersQueuesOnlyForTheFirstTable(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 2})
+	exec(t, pool, `DROP TRIGGER commit_order ON postrider.log_0; DROP TRIGGER commit_order ON postrider.log_1`)
+	producer := beginForTest(t, pool)
+	exec(t, producer, `SET LOCAL deadlock_timeout = 1;`+fmt.Sprintf(insertSQL, 1))
+	done := make(chan error, 1)
+	go func() {
+		_, err := pool.Exec(t.Context(), `SET LOCAL postrider.migrating = on; SELECT postrider.commit_install('1 min', '2 s')`)
+		done <- err
+	}()
+	await(t, "the first table is locked", func() bool {
+		return textOf(t, pool, `SELECT count(*)::text FROM pg_locks WHERE relation = 'postrider.log_0'::regclass AND mode = 'ShareRowExclusiveLock'
+			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`) == "1"
+	})
+	exec(t, producer, fmt.Sprintf(insertSQL, 0))
+	wantError(t, errors.Join(producer.Commit(t.Context()), <-done), "")
+	wantTriggers(t, pool, "{0,1}")
+}
+
+func TestTheAdviceForOverlappingTransactionsAddsTheTrigger(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	pool := atVersion(t, 17, 1)
+	producer := beginForTest(t, pool)
+	exec(t, producer, fmt.Sprintf(insertSQL, 0))
+	_, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Timeout: 1})
+	_, advice, _ := strings.Cut(fmt.Sprint(err), "returns false: ")
+	done := make(chan error, 1)
+	go func() { done <- runStatement(t, pool, advice) }()
+	await(t, "one attempt waits for more than a second", func() bool {
+		return textOf(t, pool, `SELECT count(*)::text FROM pg_locks JOIN pg_stat_activity USING (pid)
+			WHERE datname = current_database() AND waitstart < clock_timestamp() - interval '1 s'`) == "1"
+	})
+	wantError(t, errors.Join(producer.Commit(t.Context()), <-done), "")
+	wantTriggers(t, pool, "{0}")
 }
 
 func TestAMemberOfTheOwnerAddsATriggerAndKeepsItsSettings(t *testing.T) {

@@ -153,6 +153,17 @@ func TestALowLockTimeoutFailsNoNotifyingCommit(t *testing.T) {
 	}
 }
 
+func TestNotifyingKeepsALockTimeoutFinite(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	for set, want := range map[string]string{"0": "0", "300ms": "1s", "1500ms": "1500ms", "2min": "2min"} {
+		exec(t, pool, armSQL)
+		tx := beginForTest(t, pool)
+		expectText(t, tx, want, `SET LOCAL lock_timeout = '`+set+`';`+message("k", "")+`SET CONSTRAINTS ALL IMMEDIATE; SHOW lock_timeout`)
+		expectText(t, tx, "0", budgetSQL)
+	}
+}
+
 func TestNotifyingKeepsLastval(t *testing.T) {
 	t.Parallel()
 	pool := migrated(t, pgstore.Options{Shards: 1})

@@ -16,15 +16,13 @@ $check$;
 
 -- Looks at this transaction's messages in one table, from the number mine on. If another transaction has committed
 -- one of their keys with a higher number, they get new numbers. To a relay, the old ones look like a rollback.
--- It returns true if it has checked more than the first message, which has the key first_key.
 --
 -- Each setting prevents a plan that is made for an empty table, is made again for each call, or is slow to start.
 -- The queries have no join, so that no plan can be quadratic.
-CREATE OR REPLACE FUNCTION {{.Schema}}.commit_order(log name, mine bigint, first_key text) RETURNS boolean
+CREATE OR REPLACE FUNCTION {{.Schema}}.commit_order(log name, mine bigint, own xid8) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off
 SET plan_cache_mode = force_generic_plan SET max_parallel_workers_per_gather = 0 AS $order$
 DECLARE
-	own    xid8;
 	stale  bigint[];
 	fresh  bigint[];
 	before bigint;
@@ -33,11 +31,6 @@ BEGIN
 	CASE log
 {{- range .Shards}}
 	WHEN 'log_{{.}}' THEN
-		SELECT xid INTO own FROM {{$.Schema}}.log_{{.}} WHERE seq > mine AND (xid = pg_current_xact_id() OR key = first_key) LIMIT 1;
-		IF NOT FOUND THEN
-			RETURN false;
-		END IF;
-		own := pg_current_xact_id();
 		IF EXISTS (SELECT FROM {{$.Schema}}.log_{{.}} WHERE seq > mine AND xid <> own) THEN
 			stale := ARRAY(SELECT unnest(array_agg(seq) FILTER (WHERE xid = own)) FROM {{$.Schema}}.log_{{.}}
 				WHERE seq >= mine AND key <> '' GROUP BY key COLLATE "C"
@@ -62,25 +55,46 @@ BEGIN
 		EXECUTE concat('UPDATE {{.SchemaLiteral}}.', log, ' SET seq = $2[width_bucket(seq, $1)], created_at = clock_timestamp() WHERE seq = ANY ($1)')
 			USING stale, fresh;
 	END IF;
-	RETURN true;
 END
 $order$;
 
 -- This runs for each message when its transaction commits, and never fails. It runs as its owner, because a producer
 -- may not read messages. Each name has its schema, because setting a search_path would slow every commit.
+--
+-- The server prepares each expression anew in each transaction. So the first block finds out with few of them that
+-- there is nothing to do, which is true of nearly every commit.
 CREATE OR REPLACE FUNCTION {{.Schema}}.commit_trigger() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER AS $commit$
+LANGUAGE plpgsql SECURITY DEFINER SET enable_seqscan = off AS $commit$
 DECLARE
-	tail    pg_catalog.int8;
 	checked pg_catalog.text;
+	tail    pg_catalog.int8;
 BEGIN
-	-- The numbers that an earlier call has checked. So a transaction's work is linear in its messages.
-	checked := pg_catalog.current_setting(pg_catalog.concat('postrider.checked_', TG_RELID), true);
-	IF checked OPERATOR(pg_catalog.<>) '' THEN
-		IF NEW.seq OPERATOR(pg_catalog.<@) checked::pg_catalog.int8range THEN
+	BEGIN
+		-- An earlier call may have checked this number. So a transaction's work is linear in its messages.
+		IF pg_catalog.current_setting('postrider.checked', true) OPERATOR(pg_catalog.=) 'on' THEN
+			checked := pg_catalog.current_setting(pg_catalog.concat('postrider.checked_', TG_RELID), true);
+			IF (CASE WHEN checked OPERATOR(pg_catalog.<>) '' THEN NEW.seq OPERATOR(pg_catalog.<@) checked::pg_catalog.int8range END) THEN
+				RETURN NULL;
+			END IF;
+		END IF;
+		-- Is there a later message of this transaction, or with this key? With OR, the planner would expect a long scan,
+		-- and plan each call again. A transaction with one snapshot sees no later commit, and must take no predicate lock.
+		CASE
+{{- range .Shards}}
+		WHEN TG_TABLE_NAME OPERATOR(pg_catalog.=) 'log_{{.}}' THEN
+			IF NEW.seq OPERATOR(pg_catalog.<) pg_catalog.pg_sequence_last_value('{{$.SchemaLiteral}}.log_{{.}}_seq') THEN
+				PERFORM FROM {{$.Schema}}.log_{{.}} WHERE seq OPERATOR(pg_catalog.>) NEW.seq
+					AND CASE WHEN xid OPERATOR(pg_catalog.=) NEW.xid THEN true ELSE key OPERATOR(pg_catalog.=) NEW.key END
+					AND NEW.key OPERATOR(pg_catalog.<>) '' AND pg_catalog.starts_with(pg_catalog.current_setting('transaction_isolation'), 'read') LIMIT 1;
+			END IF;
+{{- end}}
+		END CASE;
+		IF NOT FOUND AND (pg_catalog.pg_sequence_last_value('{{.SchemaLiteral}}.wake_budget') OPERATOR(pg_catalog.>) 0) IS NOT TRUE THEN
 			RETURN NULL;
 		END IF;
-	END IF;
+	EXCEPTION WHEN OTHERS THEN
+		NULL; -- one of the next blocks meets the error again, and the other still works
+	END;
 
 	-- A sleeping relay has set the budget. One commit uses it up, so the next ones do not wait for the lock that
 	-- notifying commits share. A transaction that has notified cannot be prepared, and cannot commit if the queue is
@@ -88,10 +102,14 @@ BEGIN
 	BEGIN
 		IF pg_catalog.pg_sequence_last_value('{{.SchemaLiteral}}.wake_budget') OPERATOR(pg_catalog.>) 0 THEN
 			PERFORM pg_catalog.setval('{{.SchemaLiteral}}.wake_budget', 0);
-			PERFORM pg_catalog.pg_notify('postrider_wake', {{.SchemaText}}), pg_catalog.set_config('lock_timeout', '0', true)
+			PERFORM pg_catalog.pg_notify('postrider_wake', {{.SchemaText}})
 			WHERE pg_catalog.current_setting('max_prepared_transactions') OPERATOR(pg_catalog.=) '0'
 				AND pg_catalog.current_setting('synchronous_standby_names') OPERATOR(pg_catalog.=) ''
 				AND pg_catalog.pg_notification_queue_usage() OPERATOR(pg_catalog.<=) 0.5;
+			-- The commit may wait for the flush of another one that notifies. A short limit must not fail it.
+			PERFORM pg_catalog.set_config('lock_timeout', '1s', true)
+			FROM pg_catalog.date_part('epoch', pg_catalog.current_setting('lock_timeout')::pg_catalog.interval) AS seconds
+			WHERE FOUND AND seconds OPERATOR(pg_catalog.>) 0 AND seconds OPERATOR(pg_catalog.<) 1;
 		END IF;
 	EXCEPTION WHEN OTHERS THEN
 		NULL; -- relays also poll
@@ -99,32 +117,28 @@ BEGIN
 
 	BEGIN
 		tail := pg_catalog.pg_sequence_last_value(pg_catalog.concat('{{.SchemaLiteral}}.', TG_TABLE_NAME, '_seq')::pg_catalog.regclass);
-		IF NEW.seq OPERATOR(pg_catalog.>=) tail THEN
-			RETURN NULL;
-		END IF;
-		-- A transaction with one snapshot can see nothing that was committed after its messages got their numbers.
-		IF NEW.key OPERATOR(pg_catalog.=) '' OR NEW.xid OPERATOR(pg_catalog.<>) pg_catalog.pg_current_xact_id()
-			OR NOT pg_catalog.starts_with(pg_catalog.current_setting('transaction_isolation'), 'read')
-		THEN
-			RETURN NULL;
-		END IF;
-		IF NOT {{.Schema}}.commit_order(TG_TABLE_NAME, NEW.seq, NEW.key::pg_catalog.text) THEN
-			RETURN NULL;
+		IF NEW.seq OPERATOR(pg_catalog.<) tail AND pg_catalog.starts_with(pg_catalog.current_setting('transaction_isolation'), 'read') THEN
+			PERFORM {{.Schema}}.commit_order(TG_TABLE_NAME, NEW.seq, pg_catalog.pg_current_xact_id());
 		END IF;
 	EXCEPTION WHEN OTHERS THEN
 		RAISE WARNING 'messages keep the order of their enqueue calls: %', SQLERRM USING HINT = 'Run "postrider doctor".';
 	END;
-	checked := pg_catalog.set_config(pg_catalog.concat('postrider.checked_', TG_RELID), pg_catalog.int8range(NEW.seq, tail, '[]')::pg_catalog.text, true);
+	IF NEW.seq OPERATOR(pg_catalog.>) tail THEN -- a restore has chosen the number
+		RETURN NULL;
+	END IF;
+	PERFORM pg_catalog.set_config('postrider.checked', 'on', true),
+		pg_catalog.set_config(pg_catalog.concat('postrider.checked_', TG_RELID), pg_catalog.int8range(NEW.seq, tail, '[]')::pg_catalog.text, true);
 	RETURN NULL;
 END
 $commit$;
-REVOKE ALL ON FUNCTION {{.Schema}}.commit_order(name, bigint, text), {{.Schema}}.commit_trigger() FROM PUBLIC;
+REVOKE ALL ON FUNCTION {{.Schema}}.commit_order(name, bigint, xid8), {{.Schema}}.commit_trigger() FROM PUBLIC;
 
 -- Adds one missing trigger, and returns false if nothing was missing. Call it until then, each time in a new
 -- transaction: under load, nobody gets the locks of all message tables at once. Each state in between is safe.
 --
--- The transaction of a migration keeps its locks, so there one call does everything.
-CREATE OR REPLACE FUNCTION {{.Schema}}.commit_install(patience interval DEFAULT '30 seconds') RETURNS boolean
+-- The transaction of a migration keeps its locks, so there one call does everything. It keeps trying for as long as
+-- patience, and each attempt holds producers up for at most max_pause.
+CREATE OR REPLACE FUNCTION {{.Schema}}.commit_install(patience interval DEFAULT '30 s', max_pause interval DEFAULT '500 ms') RETURNS boolean
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = 0 AS $install$
 DECLARE
 	budget  CONSTANT regclass := '{{.SchemaLiteral}}.wake_budget';
@@ -143,7 +157,8 @@ BEGIN
 		WHERE log IS NOT NULL AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = log AND tgname = 'commit_order')
 		ORDER BY shard LIMIT CASE WHEN NOT at_once THEN 1 END);
 	-- No WHEN: the server would parse it for each INSERT, which costs as much as the call.
-	steps := ARRAY(SELECT concat('CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON ', log,
+	steps := ARRAY(SELECT concat('LOCK TABLE ', log, ' IN SHARE ROW EXCLUSIVE MODE', CASE WHEN log <> tables[1] THEN ' NOWAIT' END,
+		'; CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON ', log,
 		' DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION {{.SchemaLiteral}}.commit_trigger()') FROM unnest(tables) AS log);
 	-- Monitors take a sequence near its maximum for exhausted. A producer that waits for this lock has that of a
 	-- table, so it comes last.
@@ -157,9 +172,8 @@ BEGIN
 	PERFORM set_config('role', pg_get_userbyid(relowner), true) FROM pg_class
 	WHERE oid = coalesce(tables[1], budget) AND NOT pg_has_role(relowner, 'USAGE') AND pg_has_role(session_user, relowner, 'MEMBER');
 	LOOP
-		-- Producers queue behind an attempt. It gives way before the server looks for a deadlock, which would end one of
-		-- them. With several tables most attempts meet such a deadlock, so most are short.
-		wait := interval '500 ms' * CASE WHEN at_once AND retry THEN power(random(), 4) ELSE 1 END;
+		-- A producer that waits for one table may keep another. With several tables most attempts meet one, so most are short.
+		wait := max_pause * CASE WHEN at_once AND retry THEN power(random(), 4) ELSE 1 END;
 		BEGIN
 			-- This lock blocks no producer, so it can wait for as long as it takes to cancel an autovacuum.
 			SET LOCAL lock_timeout = '3s';
@@ -167,18 +181,32 @@ BEGIN
 				EXECUTE concat('LOCK TABLE ', array_to_string(tables, ', '), ' IN SHARE UPDATE EXCLUSIVE MODE');
 			END IF;
 			until := clock_timestamp() + wait;
+			PERFORM set_config('lock_timeout', ceil(1000 * extract(epoch FROM wait) + 1)::text, true);
+			-- Only the first step queues for its lock. A later one would risk a deadlock, for which the server may end a producer.
 			FOREACH step IN ARRAY steps LOOP
-				PERFORM set_config('lock_timeout', greatest(1, ceil(1000 * extract(epoch FROM until - clock_timestamp())))::text, true);
-				EXECUTE step;
+				LOOP
+					BEGIN
+						EXECUTE step;
+						EXIT;
+					EXCEPTION WHEN lock_not_available THEN
+						IF clock_timestamp() >= until THEN
+							RAISE;
+						END IF;
+						PERFORM pg_sleep(0.002);
+					END;
+				END LOOP;
+				SET LOCAL lock_timeout = 1;
 			END LOOP;
 			EXIT;
 		EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
 			IF clock_timestamp() >= began + patience THEN
 				RAISE lock_not_available USING MESSAGE = 'lock timeout: open transactions use the message tables',
-					HINT = 'Run "postrider migrate up", which locks one table at a time. Then run this migration again.';
+					HINT = 'Run "postrider migrate up", which locks one table at a time, and then this migration again. '
+						|| 'If long transactions always overlap, first repeat this until it returns false: '
+						|| 'SELECT {{.SchemaLiteral}}.commit_install(max_pause => ''10 s'')';
 			END IF;
 		END;
-		PERFORM pg_sleep_for(wait);
+		PERFORM pg_sleep_for(2 * wait);
 		retry := true;
 	END LOOP;
 	PERFORM set_config('role', caller, true);
@@ -187,4 +215,4 @@ END
 $install$;
 
 -- Everybody may call it, so that earlier grants still suffice. It changes only what its caller owns.
-GRANT EXECUTE ON FUNCTION {{.Schema}}.commit_install(interval) TO PUBLIC;
+GRANT EXECUTE ON FUNCTION {{.Schema}}.commit_install(interval, interval) TO PUBLIC;
