@@ -19,9 +19,10 @@ const (
 	// triggersSince is the first version with that function.
 	triggersSince = 20
 
-	// commitTriggerSQL is the statement of commit_install, for a table that nobody else can see yet.
+	// commitTriggerSQL has the statements of commit_install, for a table that nobody else can see yet.
 	commitTriggerSQL = `CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON {log} DEFERRABLE INITIALLY DEFERRED
-		FOR EACH ROW EXECUTE FUNCTION {s}.commit_trigger()`
+		FOR EACH ROW EXECUTE FUNCTION {s}.commit_trigger();
+		CREATE TRIGGER commit_truncate BEFORE TRUNCATE ON {log} EXECUTE FUNCTION {s}.commit_trigger()`
 
 	// installation stands in the result of Migrate if that has done nothing else.
 	installation = "triggers of the message tables"

@@ -170,7 +170,7 @@ func TestNewShardsHaveTheTrigger(t *testing.T) {
 	splitTo(t, pool, "", 2)
 	splitTo(t, pool, "", 4)
 	wantTriggers(t, pool, "{0,1,2,3}")
-	const definitionsSQL = `SELECT string_agg(pg_get_triggerdef(oid), ' ' ORDER BY tgrelid::regclass::text) FROM pg_trigger WHERE tgname = 'commit_order'`
+	const definitionsSQL = `SELECT string_agg(pg_get_triggerdef(oid), ' ' ORDER BY tgrelid::regclass::text, tgname) FROM pg_trigger WHERE tgname ~ '^commit_'`
 	if got, want := textOf(t, pool, definitionsSQL), textOf(t, migrated(t, pgstore.Options{}), definitionsSQL); got != want {
 		t.Errorf("the triggers are\n%s, want\n%s", got, want)
 	}

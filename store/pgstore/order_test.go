@@ -127,6 +127,19 @@ func TestAPreparedTransactionFollowsEarlierCommits(t *testing.T) {
 	wantOrder(t, pool, "other mine")
 }
 
+func TestOneTruncateEmptiesACapturedTableAndTheMessages(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 2})
+	exec(t, pool, `CREATE TABLE products (id int PRIMARY KEY); SELECT postrider.capture('products', 'products', '{id}')`)
+	for _, tables := range []string{"products, postrider.log_0, postrider.log_1", "postrider.log_1, postrider.log_0, products"} {
+		exec(t, pool, `INSERT INTO products SELECT generate_series(1, 20)`)
+		exec(t, pool, `TRUNCATE `+tables)
+		if left := textOf(t, pool, `SELECT count(*)::text FROM (TABLE postrider.log_0 UNION ALL TABLE postrider.log_1) AS l`); left != "0" {
+			t.Errorf("%s messages are left", left)
+		}
+	}
+}
+
 func TestTheWorkAtCommitIsLinear(t *testing.T) {
 	t.Parallel()
 	const messages = 2000

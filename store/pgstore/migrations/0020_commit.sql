@@ -70,6 +70,11 @@ DECLARE
 	tail    pg_catalog.int8;
 BEGIN
 	BEGIN
+		-- A TRUNCATE that includes a captured table enqueues first. At commit, the server would look for those rows in vain.
+		IF TG_OP OPERATOR(pg_catalog.=) 'TRUNCATE' THEN
+			SET CONSTRAINTS {{.Schema}}.commit_order IMMEDIATE;
+			RETURN NULL;
+		END IF;
 		-- An earlier call may have checked this number. So a transaction's work is linear in its messages.
 		IF pg_catalog.current_setting('postrider.checked', true) OPERATOR(pg_catalog.=) 'on' THEN
 			checked := pg_catalog.current_setting(pg_catalog.concat('postrider.checked_', TG_RELID), true);
@@ -158,6 +163,7 @@ BEGIN
 		ORDER BY shard LIMIT CASE WHEN NOT at_once THEN 1 END);
 	-- No WHEN: the server would parse it for each INSERT, which costs as much as the call.
 	steps := ARRAY(SELECT concat('LOCK TABLE ', log, ' IN SHARE ROW EXCLUSIVE MODE', CASE WHEN log <> tables[1] THEN ' NOWAIT' END,
+		'; CREATE OR REPLACE TRIGGER commit_truncate BEFORE TRUNCATE ON ', log, ' EXECUTE FUNCTION {{.SchemaLiteral}}.commit_trigger()',
 		'; CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON ', log,
 		' DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION {{.SchemaLiteral}}.commit_trigger()') FROM unnest(tables) AS log);
 	-- Monitors take a sequence near its maximum for exhausted. A producer that waits for this lock has that of a
