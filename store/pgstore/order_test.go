@@ -64,7 +64,8 @@ func TestMessagesFollowTheirCommits(t *testing.T) {
 			CREATE OPERATOR own.>= (FUNCTION = own.never, LEFTARG = bigint, RIGHTARG = bigint); SET LOCAL search_path = own, pg_catalog;` + mine, "", "other mine",
 		},
 		"read uncommitted": {"SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;" + mine, "", "other mine"},
-		"one snapshot":     {"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE;" + mine, "", "mine other"},
+		"repeatable read":  {"SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;" + message("k", "a") + message("k", "b"), "", "a b other"},
+		"serializable":     {"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE;" + mine, "", "mine other"},
 		"made read-only":   {mine, "SET TRANSACTION READ ONLY", "mine other"},
 		"a timer": {
 			`SELECT postrider.schedule_bytes(topic => 't', payload => 'mine', key => 'k', not_before => now() - interval '1 s');
@@ -155,6 +156,15 @@ func TestTheWorkAtCommitIsLinear(t *testing.T) {
 		expectText(t, tx, "true", `SELECT (array_agg(n ORDER BY seq) = array_agg(n ORDER BY n))::text
 			FROM (SELECT seq, convert_from(payload, 'UTF8')::int AS n FROM postrider.log_0 WHERE key = 'k') AS l`)
 	}
+}
+
+func TestARestoreInOneTransactionReadsNoMessage(t *testing.T) {
+	t.Parallel()
+	tx := beginForTest(t, migrated(t, pgstore.Options{Shards: 1}))
+	expectText(t, tx, "0", `INSERT INTO postrider.log_0 (seq, xid, id, topic, key, payload)
+			SELECT i, (1e9::bigint + i)::text::xid8, gen_random_uuid(), 't', i, '' FROM generate_series(1, 100) AS i;
+		SELECT setval('postrider.log_0_seq', 100); SET CONSTRAINTS ALL IMMEDIATE;
+		SELECT pg_stat_get_xact_tuples_returned('postrider.log_0'::regclass) + pg_stat_get_xact_tuples_returned('postrider.log_0_pkey'::regclass)`)
 }
 
 // Each transaction enqueues for two accounts, and only then counts their versions up.

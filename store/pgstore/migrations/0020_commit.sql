@@ -69,28 +69,31 @@ DECLARE
 	checked pg_catalog.text;
 	tail    pg_catalog.int8;
 BEGIN
+	-- An earlier call may have checked this number. So a transaction's work is linear in its messages.
+	IF pg_catalog.current_setting('postrider.checked', true) OPERATOR(pg_catalog.=) 'on' THEN
+		checked := pg_catalog.current_setting(pg_catalog.concat('postrider.checked_', TG_RELID), true);
+		IF (CASE WHEN checked OPERATOR(pg_catalog.<>) '' THEN NEW.seq OPERATOR(pg_catalog.<@) checked::pg_catalog.int8range END) THEN
+			RETURN NULL;
+		END IF;
+	END IF;
+
 	BEGIN
 		-- A TRUNCATE that includes a captured table enqueues first. At commit, the server would look for those rows in vain.
 		IF TG_OP OPERATOR(pg_catalog.=) 'TRUNCATE' THEN
 			SET CONSTRAINTS {{.Schema}}.commit_order IMMEDIATE;
 			RETURN NULL;
 		END IF;
-		-- An earlier call may have checked this number. So a transaction's work is linear in its messages.
-		IF pg_catalog.current_setting('postrider.checked', true) OPERATOR(pg_catalog.=) 'on' THEN
-			checked := pg_catalog.current_setting(pg_catalog.concat('postrider.checked_', TG_RELID), true);
-			IF (CASE WHEN checked OPERATOR(pg_catalog.<>) '' THEN NEW.seq OPERATOR(pg_catalog.<@) checked::pg_catalog.int8range END) THEN
-				RETURN NULL;
-			END IF;
-		END IF;
 		-- Is there a later message of this transaction, or with this key? With OR, the planner would expect a long scan,
-		-- and plan each call again. A transaction with one snapshot sees no later commit, and must take no predicate lock.
+		-- and plan each call again. A restored row has the xid of another server. A serializable transaction must take no
+		-- predicate lock.
 		CASE
 {{- range .Shards}}
 		WHEN TG_TABLE_NAME OPERATOR(pg_catalog.=) 'log_{{.}}' THEN
 			IF NEW.seq OPERATOR(pg_catalog.<) pg_catalog.pg_sequence_last_value('{{$.SchemaLiteral}}.log_{{.}}_seq') THEN
 				PERFORM FROM {{$.Schema}}.log_{{.}} WHERE seq OPERATOR(pg_catalog.>) NEW.seq
-					AND CASE WHEN xid OPERATOR(pg_catalog.=) NEW.xid THEN true ELSE key OPERATOR(pg_catalog.=) NEW.key END
-					AND NEW.key OPERATOR(pg_catalog.<>) '' AND pg_catalog.starts_with(pg_catalog.current_setting('transaction_isolation'), 'read') LIMIT 1;
+					AND CASE WHEN xid OPERATOR(pg_catalog.=) NEW.xid THEN true ELSE key OPERATOR(pg_catalog.=) NEW.key AND key OPERATOR(pg_catalog.<>) '' END
+					AND NEW.xid OPERATOR(pg_catalog.=) pg_catalog.pg_current_xact_id()
+					AND pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.<>) 'serializable' LIMIT 1;
 			END IF;
 {{- end}}
 		END CASE;
@@ -122,6 +125,7 @@ BEGIN
 
 	BEGIN
 		tail := pg_catalog.pg_sequence_last_value(pg_catalog.concat('{{.SchemaLiteral}}.', TG_TABLE_NAME, '_seq')::pg_catalog.regclass);
+		-- A transaction with one snapshot can see nothing that was committed after its messages got their numbers.
 		IF NEW.seq OPERATOR(pg_catalog.<) tail AND pg_catalog.starts_with(pg_catalog.current_setting('transaction_isolation'), 'read') THEN
 			PERFORM {{.Schema}}.commit_order(TG_TABLE_NAME, NEW.seq, pg_catalog.pg_current_xact_id());
 		END IF;
@@ -175,6 +179,12 @@ BEGIN
 		RETURN false;
 	END IF;
 
+	-- A producer that has waited for the previous table must not wait for this one, too.
+	IF NOT at_once AND EXISTS (SELECT FROM pg_locks WHERE relation = tables[1] AND mode = 'RowExclusiveLock'
+		AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))
+	THEN
+		PERFORM pg_sleep(0.5);
+	END IF;
 	PERFORM set_config('role', pg_get_userbyid(relowner), true) FROM pg_class
 	WHERE oid = coalesce(tables[1], budget) AND NOT pg_has_role(relowner, 'USAGE') AND pg_has_role(session_user, relowner, 'MEMBER');
 	LOOP
