@@ -1,7 +1,9 @@
 // Tells a failure to connect to the database from one to connect to another server. Both have the same kind of error.
 
+import { settingsOf } from './driver-ssl.js';
 import { has } from './drivers.js';
 import { connectFailureOf } from './errors.js';
+import { nativePoolOf } from './mikro-orm.js';
 import { connectionOf } from './session.js';
 
 interface Address {
@@ -39,6 +41,8 @@ export async function rememberDatabase(transaction: object): Promise<void> {
 }
 
 async function addressOf(tx: Shapes): Promise<Address | undefined> {
+  const pool = await nativePoolOf(tx);
+  if (pool) return addressOf(settingsOf(pool) ?? {});
   if (has(tx.getTransactionContext)) return addressOf(tx.getTransactionContext?.() ?? {});
   if (has(tx.client?.acquireConnection)) return tx.client?.acquireConnection?.();
   const candidates = [tx, tx.config, tx.connection, (tx.queryRunner ?? tx).databaseConnection, connectionOf(tx)];

@@ -2,6 +2,7 @@
 // Each function returns false if the driver asks for no more than the URL does, and undefined if it is hidden.
 
 import { has } from './drivers.js';
+import { nativePoolOf } from './mikro-orm.js';
 import { poolKind } from './pool.js';
 import { behindDrizzle } from './session.js';
 import type { SslOptions } from './tls.js';
@@ -24,18 +25,20 @@ interface Shapes {
   unsafe?(sql: string): { handler?: { options?: { ssl?: boolean | string | DriverSsl } } };
 }
 
-/** Returns the options that the pool's connections will have. It does not connect, because the database may be down. */
-export function sslOfPool(pool: object): DriverSsl | false | undefined {
+/** Returns the options that the pool's connections will have. */
+export const sslOfPool = (pool: object): DriverSsl | false | undefined => sslOfConnection(settingsOf(pool));
+
+/** Returns an object with the settings of a pool's connections. It does not connect, because the database may be down. */
+export function settingsOf(pool: object): unknown {
   const known = pool as {
     Client?: new (options: object) => unknown;
     options?: object;
     escapeId?: unknown;
     pool?: { config?: { connectionConfig?: object } };
   };
-  if (poolKind(pool) === 'mysql2')
-    return sslOfConnection({ escapeId: known.escapeId, config: known.pool?.config?.connectionConfig });
+  if (poolKind(pool) === 'mysql2') return { escapeId: known.escapeId, config: known.pool?.config?.connectionConfig };
   // pg calls a function in `stream` at once, which may open a socket.
-  return known.Client && sslOfConnection(new known.Client({ ...known.options, stream: undefined }));
+  return known.Client && new known.Client({ ...known.options, stream: undefined });
 }
 
 /** Returns the options of a connection of pg or mysql2. */
@@ -54,6 +57,8 @@ export async function sslOfTransaction(tx: unknown): Promise<DriverSsl | false |
   const shape = tx as Shapes;
   // Prisma comes first: it has a property for each model, and a model can have any name.
   if (has(shape.$queryRawUnsafe)) return sslOfPrisma(shape);
+  const pool = await nativePoolOf(tx);
+  if (pool) return sslOfPool(pool);
   if (shape.getTransactionContext) return sslOfTransaction(shape.getTransactionContext() ?? {}); // MikroORM 6
   if (shape.client?.transacting) return sslOfConnection(await shape.client.acquireConnection()); // Knex
   const driver = (behindDrizzle(tx) ?? shape.queryRunner?.databaseConnection ?? tx) as Shapes; // or behind TypeORM

@@ -43,7 +43,8 @@ interface Sequelize {
 
 interface Shapes {
   getTransactionContext?(): object | undefined;
-  getKnex?(): object;
+  getKnex?(): object; // MikroORM 6
+  getKysely?(): object; // MikroORM 7
   sequelize?: Sequelize;
   afterCommit?: Method;
   getDialect?: Method;
@@ -78,7 +79,7 @@ export function driverOf(db: unknown): Driver {
   const d = (db ?? {}) as Required<Shapes>;
   // Prisma comes first: it has a property for each model, and a model can have any name.
   if (has(d.$queryRawUnsafe)) return driver((sql, params) => d.$queryRawUnsafe(sql, ...params), has(d.$connect));
-  if (has(d.getTransactionContext)) return driverOf(d.getTransactionContext() ?? d.getKnex?.());
+  if (has(d.getTransactionContext)) return driverOf(d.getTransactionContext() ?? d.getKnex?.() ?? d.getKysely?.());
   if (has(d.afterCommit)) return driver(sequelize(d.sequelize, d), Boolean(d.finished));
   if (has(d.getDialect)) return driver(sequelize(db as Sequelize), true);
   if (has(d.oneOrNone))

@@ -65,7 +65,7 @@ export function errorText(error: unknown): string {
 /** Drizzle, MikroORM and MariaDB's driver append the parameters or the failing row in lines with these labels. */
 const appendix = /\n(?:params|sql| - detail): /;
 
-/** Knex and MikroORM write "statement - " before the server's message. A dash in quotes is part of a value. */
+/** Knex and MikroORM 6 write "statement - " before the server's message. A dash in quotes is part of a value. */
 const statementAndDash = /^(?:'[^']*'|"[^"]*"|[^'"])* - /;
 const statement = /^\s*((select|with|call|insert\s+into|delete\s+from)\s|update\s.+\sset\s)/is;
 
@@ -138,7 +138,7 @@ export const connectFailureOf = (error: unknown): DriverError | undefined =>
 
 /**
  * Reports whether a driver has left a sign on a socket error. Nothing else tells whose established connection was
- * reset, because that error has no address. Knex, MikroORM, pg-promise and TypeORM leave no sign during the login.
+ * reset, because that error has no address. Knex, MikroORM 6, pg-promise and TypeORM leave no sign during the login.
  */
 export function isFromDatabase(error: unknown): boolean {
   return causesOf(error).some((e) => failedToConnect.has(e) || isOrmError(e) || isDriverSocketError(e));

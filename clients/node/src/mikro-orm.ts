@@ -1,7 +1,16 @@
-// Flushes the entities of MikroORM, which would otherwise write them only just before the commit.
+// Finds the pool of MikroORM, and flushes its entities. It would otherwise write them only just before the commit.
 
 export interface EntityManager {
   flush(): Promise<void>;
+}
+
+/** Returns MikroORM 7's pool of pg or mysql2/promise. It has none if the application gave it a Kysely or a dialect. */
+export async function nativePoolOf(tx: unknown): Promise<object | undefined> {
+  const em = tx as { getKysely?: unknown; getConnection(): { getNativeClient?(): Promise<{ promise?(): object }> } };
+  if (typeof em.getKysely !== 'function') return undefined;
+  const connection = em.getConnection();
+  const pool = await connection.getNativeClient?.().catch(() => undefined);
+  return pool?.promise?.() ?? pool;
 }
 
 // Settles when the flushes that we have begun in a transaction have ended.

@@ -32,7 +32,7 @@ export const codes = {
   mariadbCheckFailed: 4025,
 };
 
-const guard = ['SAVEPOINT postrider_guard', 'RELEASE SAVEPOINT postrider_guard'];
+const guard: [string, string] = ['SAVEPOINT postrider_guard', 'RELEASE SAVEPOINT postrider_guard'];
 const guardHasPassed = 'ROW_COUNT() = 0';
 
 interface Mysql2 {
@@ -56,17 +56,31 @@ interface KnexClient {
   releaseConnection(connection: object): Promise<unknown>;
 }
 
+interface KyselyConnection {
+  executeQuery(query: object): Promise<{ numAffectedRows?: bigint; rows: unknown[] }>;
+}
+
+interface Kysely {
+  getExecutor(): { provideConnection<T>(call: (connection: KyselyConnection) => Promise<T>): Promise<T> };
+  isCommitted?: boolean;
+  isRolledBack?: boolean;
+}
+
 interface MikroOrm extends EntityManager {
-  getTransactionContext(): { client?: KnexClient; isCompleted(): boolean } | undefined;
+  getTransactionContext(): (Kysely & { client?: KnexClient; isCompleted(): boolean }) | undefined;
   getKnex?(): { client: KnexClient };
+  getKysely: unknown;
+  getConnection(): { ensureConnection(): Promise<void>; getClient(): Kysely };
+  getPlatform(): { getDefaultClientUrl(): string };
 }
 
 export function mysqlDriverOf(db: unknown): MysqlDriver | undefined {
   const d = (db ?? {}) as Mysql2 & Prisma & MikroOrm;
   if (has(d.$queryRawUnsafe)) return d._activeProvider === 'mysql' ? prisma(d) : undefined;
   if (has(d.getTransactionContext)) {
+    if (has(d.getKysely)) return d.getPlatform().getDefaultClientUrl().startsWith('mysql:') ? mikroOrm7(d) : undefined;
     const client = (d.getTransactionContext() ?? d.getKnex?.())?.client;
-    return client?.dialect === 'mysql' ? mikroOrm(d, client) : undefined;
+    return client?.dialect === 'mysql' ? mikroOrm6(d, client) : undefined;
   }
   if (!has(d.escapeId)) return undefined;
   // The package mysql cannot execute. The package mariadb can import files.
@@ -90,7 +104,7 @@ function mysql2(db: Mysql2): MysqlDriver {
 }
 
 // MikroORM 6 runs on Knex. The client of a transaction lends its own connection, and refuses that after the end.
-function mikroOrm(em: MikroOrm, client: KnexClient): MysqlDriver {
+function mikroOrm6(em: MikroOrm, client: KnexClient): MysqlDriver {
   const transaction = em.getTransactionContext();
   const isOpen = (): boolean => transaction?.isCompleted() === false;
   async function connected<T>(call: (driver: MysqlDriver) => Promise<T>): Promise<T> {
@@ -109,6 +123,31 @@ function mikroOrm(em: MikroOrm, client: KnexClient): MysqlDriver {
     isOutside: async () => !isOpen() || (await connected((driver) => driver.isOutside())) || !isOpen(),
     flush: () => flush(em, client),
     scope: client,
+  };
+}
+
+// MikroORM 7 runs on Kysely, which lends a transaction's connection to one caller at a time, and refuses that after
+// the end. So nothing comes between guard and statement. Kysely hides the server's status, so only the guard tells it.
+function mikroOrm7(em: MikroOrm): MysqlDriver {
+  const transaction = em.getTransactionContext();
+  const isOpen = (): boolean => transaction !== undefined && !transaction.isCommitted && !transaction.isRolledBack;
+  async function send(before: string[], sql: string, parameters: Params = []): Promise<unknown> {
+    if (!transaction) await em.getConnection().ensureConnection();
+    return (transaction ?? em.getConnection().getClient()).getExecutor().provideConnection(async (connection) => {
+      for (const step of before) await connection.executeQuery({ sql: step, parameters: [] });
+      const { numAffectedRows, rows } = await connection.executeQuery({ sql, parameters });
+      return numAffectedRows === undefined ? rows : Number(numAffectedRows);
+    });
+  }
+  const hasEnded = (error: unknown): true | Promise<never> =>
+    errorCode(error) === codes.noSavepoint || Promise.reject(error);
+  return {
+    run: (sql, params) => send([], sql, params),
+    guarded: (sql, params) => send(guard, sql, params),
+    proof: 'TRUE',
+    isOutside: async () => !isOpen() || send([guard[0]], guard[1]).then(() => !isOpen(), hasEnded),
+    flush: () => flush(em, transaction ?? em),
+    scope: transaction ?? em,
   };
 }
 

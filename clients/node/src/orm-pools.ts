@@ -2,6 +2,7 @@
 
 import { sizeOf } from './budget.js';
 import { has } from './drivers.js';
+import { nativePoolOf } from './mikro-orm.js';
 import { behindDrizzle, connectionOf } from './session.js';
 
 export interface OrmPool {
@@ -42,10 +43,12 @@ interface DataSource {
 const defaultSizeOfPg = 10;
 
 /** Returns undefined if the library hides its pool, as Kysely and pg-promise do. */
-export function ormPoolOf(tx: unknown): OrmPool | undefined {
+export async function ormPoolOf(tx: unknown): Promise<OrmPool | undefined> {
   const shape = tx as Shapes;
   // Prisma comes first: it has a property for each model, and a model can have any name.
   if (has(shape.$queryRawUnsafe)) return ofPrisma(shape._engineConfig?.adapter);
+  const native: { pool?: object } | undefined = await nativePoolOf(tx);
+  if (native) return { identity: native.pool ?? native, size: sizeOf(native) }; // mysql2/promise wraps its pool
   if (shape.getTransactionContext) return ormPoolOf(shape.getTransactionContext() ?? {}); // MikroORM 6 runs on Knex
   if (shape.client?.poolDefaults) return ofKnex(shape.client);
 

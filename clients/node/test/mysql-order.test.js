@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
-import { enqueued, lockKeys } from 'postrider';
+import { enqueued, forget, lockKeys } from 'postrider';
 import { drain } from 'postrider/testing';
 import { refused, rollBack } from './calls.js';
 import { mysqlDrivers, pooled } from './mysql-drivers.js';
@@ -113,6 +113,13 @@ describe('the order of commits', () => {
       });
       await late;
       assert.equal(await isWritten(em, key), false);
+    });
+
+    test('an entity manager that has not connected yet', async (t) => {
+      const d = await mysqlDrivers(false)['mikro-orm'](url);
+      t.after(d.close);
+      await assert.rejects(send(d.db, 'early'), refused);
+      assert.equal(await forget(d.db, 'nobody', { days: 1 }), 0);
     });
 
     test("drain writes a handler's entities", () => rolledBack(async (em, key) => {

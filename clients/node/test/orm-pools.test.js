@@ -8,6 +8,7 @@ import 'postgres'; // Drizzle cannot require it while another test imports it
 import { enqueue, migrate, transaction, work } from 'postrider';
 import { until } from './calls.js';
 import { drivers } from './drivers.js';
+import { mysqlDrivers } from './mysql-drivers.js';
 
 const require = createRequire(import.meta.url);
 const url = process.env.DATABASE_URL;
@@ -187,6 +188,10 @@ describe('on MySQL', { skip: !isMysql }, () => {
     const db = await new (require('typeorm').DataSource)({ type: 'mysql', url, poolSize: 3 }).initialize();
     const d = { transaction: (run) => db.transaction(async (tx) => run(await tx.queryRunner.connect())), close: () => db.destroy() };
     await checkProgress(t, 'typeorm', withOutside(d), 2);
+  });
+
+  test('mikro-orm: handlers leave one of three connections', async (t) => {
+    await checkProgress(t, 'mikro-orm', withOutside(await mysqlDrivers(false)['mikro-orm'](url)), 2);
   });
 
   test('knex hides its pool, which is logged once', async (t) => {

@@ -19,10 +19,11 @@ const [verifyFull, caParameter] = isMysql ? ['ssl-mode=VERIFY_IDENTITY', 'ssl-ca
 const pools = [];
 after(() => Promise.all(pools.map((pool) => pool.end())));
 
+// mysql2 cannot verify an IP address, so it gets the certificate's name and a socket.
+const named = (url) => ({ uri: url.replace('127.0.0.1', 'server.example'), stream: () => connect(new URL(url).port, '127.0.0.1') });
+
 function poolOf(ssl, url = databaseUrl) {
-  // mysql2 cannot verify an IP address, so it gets the certificate's name and a socket.
-  const named = { uri: url.replace('127.0.0.1', 'server.example'), stream: () => connect(new URL(url).port, '127.0.0.1') };
-  pools.push(isMysql ? driver.createPool({ ...named, ssl }) : new driver.Pool({ connectionString: url, ssl }));
+  pools.push(isMysql ? driver.createPool({ ...named(url), ssl }) : new driver.Pool({ connectionString: url, ssl }));
   return pools.at(-1);
 }
 
@@ -71,8 +72,10 @@ const libraries = {
     return [(body) => db.transaction(body), () => db.destroy()];
   },
   async MikroORM(ssl) {
-    const { MikroORM } = await import('@mikro-orm/postgresql');
-    const orm = await MikroORM.init({ clientUrl: databaseUrl, driverOptions: { connection: { ssl } }, entities: [], discovery: { warnWhenNoEntities: false } });
+    const { MikroORM } = await import(isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql');
+    const { uri, stream } = named(databaseUrl);
+    const options = isMysql ? { clientUrl: uri, driverOptions: { stream, ssl: { ...ssl, verifyIdentity: true } } } : { clientUrl: databaseUrl, driverOptions: { ssl } };
+    const orm = await MikroORM.init({ ...options, entities: [], discovery: { warnWhenNoEntities: false } });
     return [(body) => orm.em.fork().transactional(body), () => orm.close()];
   },
   async Prisma(ssl) {
@@ -82,7 +85,7 @@ const libraries = {
   },
 };
 
-const quick = isMysql ? ['driver'] : ['driver', 'Drizzle', 'Knex', 'postgres.js', 'Prisma'];
+const quick = isMysql ? ['driver', 'MikroORM'] : ['driver', 'Drizzle', 'Knex', 'MikroORM', 'postgres.js', 'Prisma'];
 for (const name of process.env.FULL === 'true' && !isMysql ? Object.keys(libraries) : quick) {
   test(`the relay verifies as the driver behind a transaction does: ${name}`, async (t) => {
     const [strict, closeStrict] = await libraries[name]({ ca });

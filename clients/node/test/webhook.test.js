@@ -78,7 +78,7 @@ async function dropping(t, drop = (socket) => socket.once('data', () => socket.r
 const quiet = { secrets: good.secrets, onError() {} };
 
 // After a reset, these throw a socket error without an address or any other sign of its origin.
-const withBareErrors = ['knex', 'mikro-orm', 'pg-promise', 'typeorm', 'typeorm-runner'];
+const withBareErrors = ['knex', 'pg-promise', 'typeorm', 'typeorm-runner'];
 
 for (const [name, connect] of Object.entries(drivers)) {
   test(`receiver: the database is down, with ${name}`, async (t) => {
