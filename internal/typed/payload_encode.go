@@ -13,18 +13,24 @@ import (
 	"unicode/utf8"
 )
 
-// replacement is what encoding/json writes for bytes that are not UTF-8.
-var replacement = []byte(`\ufffd`)
+// hasReplacement reports whether JSON has the character that encoding/json writes for bytes that are not UTF-8. It may
+// be escaped.
+func hasReplacement(payload []byte) bool {
+	return bytes.Contains(payload, []byte("\ufffd")) || bytes.Contains(payload, []byte(`\ufffd`))
+}
 
 // EncodePayload returns the payload for data. It fails unless that payload can be read, and is valid. A long
 // integer in an `any` is written exactly, and other consumers may read it so.
 func EncodePayload[T any](data T) ([]byte, error) {
 	payload, err := json.Marshal(&data)
-	if err != nil || bytes.Contains(payload, replacement) || !utf8.Valid(payload) {
+	if err != nil || hasReplacement(payload) || !utf8.Valid(payload) {
 		s := search{parents: map[reference]bool{}}
 		if found := s.check(reflect.ValueOf(&data).Elem(), ""); found != nil {
 			return nil, found
 		}
+	}
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return nil, explainSyntax(syntax)
 	}
 	if err != nil {
 		return nil, errors.New("the data cannot be written as JSON")
@@ -116,13 +122,13 @@ func (s search) checkChildren(v reflect.Value, path string) error {
 			}
 		}
 	case reflect.Map:
-		if _, err := json.Marshal(reflect.Zero(v.Type()).Interface()); err != nil {
-			return fmt.Errorf("%s has the type %s, whose keys JSON cannot represent", describe(path), v.Type())
-		}
 		for entries := v.MapRange(); entries.Next(); {
 			entry := member(path, anyKey)
 			if err := cmp.Or(s.check(entries.Key(), entry), s.check(entries.Value(), entry)); err != nil {
 				return err
+			}
+			if !isJSONKey(entries.Key()) {
+				return fmt.Errorf("%s has the type %s, whose keys JSON cannot represent", describe(path), v.Type())
 			}
 		}
 	case reflect.Struct:
@@ -137,6 +143,13 @@ func (s search) checkChildren(v reflect.Value, path string) error {
 		}
 	}
 	return nil
+}
+
+func isJSONKey(key reflect.Value) bool {
+	alone := reflect.MakeMap(reflect.MapOf(key.Type(), reflect.TypeFor[bool]()))
+	alone.SetMapIndex(key, reflect.ValueOf(true))
+	_, err := json.Marshal(alone.Interface())
+	return err == nil
 }
 
 func encodesItself(t reflect.Type) bool {

@@ -83,7 +83,7 @@ BEGIN
 			SET CONSTRAINTS {{.Schema}}.commit_order IMMEDIATE;
 			RETURN NULL;
 		END IF;
-		-- Is there a later message of this transaction, or with this key? With OR, the planner would expect a long scan,
+		-- Look for a later message of this transaction, or with this key. With OR, the planner would expect a long scan,
 		-- and plan each call again. A restored row has the xid of another server. A serializable transaction must take no
 		-- predicate lock.
 		CASE
