@@ -157,16 +157,7 @@ func (f *fenced) begin(ctx context.Context) (claim, error) {
 // claim claims the id, or returns the claim that is in force.
 func (p *Publisher) claim(ctx context.Context) (c claim, err error) {
 	started := time.Now()
-	work, giveUp := context.WithCancel(ctx)
-	defer giveUp()
-	a := attempt{done: make(chan struct{})}
-	go func() {
-		defer close(a.done)
-		c.producer, c.epoch, err = p.client.ProducerID(work)
-	}()
-	down := a.wait(ctx, p.health, started)
-	giveUp()
-	<-a.done
+	down := p.whileUp(ctx, func(ctx context.Context) { c.producer, c.epoch, err = p.client.ProducerID(ctx) })
 	switch {
 	case err == nil:
 		return c, nil
@@ -180,6 +171,21 @@ func (p *Publisher) claim(ctx context.Context) (c claim, err error) {
 	default:
 		return c, err
 	}
+}
+
+// whileUp makes a request that the client would repeat forever. It gives up if the cluster is down, and returns why.
+func (p *Publisher) whileUp(ctx context.Context, request func(context.Context)) (down error) {
+	started := time.Now()
+	work, giveUp := context.WithCancel(ctx)
+	a := attempt{done: make(chan struct{})}
+	go func() {
+		defer close(a.done)
+		request(work)
+	}()
+	down = a.wait(ctx, p.health, started)
+	giveUp()
+	<-a.done
+	return down
 }
 
 // checkCommit reports why the transaction must not be committed, or nil.
@@ -214,11 +220,13 @@ func (f *fenced) checkCommit(ctx context.Context, begun claim, results []outbox.
 
 // commit commits the transaction, and waits until its partitions know it.
 func (f *fenced) commit(ctx context.Context, begun claim, stored lastOffsets) error {
-	if err := f.producer.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
+	var err error
+	down := f.producer.whileUp(ctx, func(ctx context.Context) { err = f.producer.client.EndTransaction(ctx, kgo.TryCommit) })
+	if err != nil {
 		if ctx.Err() != nil {
 			return classifyContextEnd(ctx, "no answer to the commit", nil)
 		}
-		return err
+		return cmp.Or(down, err)
 	}
 	if err := f.producer.awaitMarkers(ctx, begun.producer, stored); err != nil {
 		return err
