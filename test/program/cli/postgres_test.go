@@ -124,6 +124,7 @@ func TestPasswordOutsideTheURL(t *testing.T) {
 	passfile := write(t, dir, "pgpass", "*:*:*:"+user+":"+password+"\n")
 	for name, w := range map[string]world{
 		"PGPASSWORD":            {env: []string{"POSTRIDER_DB=" + bare, "PGPASSWORD=" + password}},
+		"a byte order mark":     {env: []string{"POSTRIDER_DB=" + bare, "PGPASSWORD=\ufeff" + password}}, // SCRAM ignores it
 		"password file":         {env: []string{"POSTRIDER_DB=" + bare, "PGPASSFILE=" + passfile}},
 		"POSTRIDER_DB_FILE":     {env: []string{"POSTRIDER_DB_FILE=" + write(t, dir, "url", db+"\n")}},
 		"substituted in a file": {env: []string{"POSTRIDER_CONFIG=" + write(t, dir, "p.yaml", "database: ${DATABASE_URL}\n"), "DATABASE_URL=" + db}},
@@ -138,7 +139,7 @@ func TestPasswordOutsideTheURL(t *testing.T) {
 	}
 	// The driver takes PGPASSWORD as it is, like psql.
 	for untidy, cause := range map[string]string{
-		password + "\n": "ends with a space", "\ufeff" + password: "byte order mark", `"` + password + `"`: "is in quotation marks",
+		password + "\n": "ends with a space", `"` + password + `"`: "is in quotation marks",
 	} {
 		p := world{env: []string{"PGPASSWORD=" + untidy}}.run(t, "migrate", "status", "--db", bare)
 		if p.wantExit(3, cause); strings.Contains(p.stderr.String(), password) {
