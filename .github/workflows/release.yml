@@ -32,7 +32,7 @@ jobs:
       - run: scripts/release.sh --check "$GITHUB_REF_NAME"
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26' # its newest patch. go.mod names the oldest
+          go-version: '1.27' # its newest patch. go.mod names the oldest
           check-latest: true
           cache: false
       - uses: actions/setup-node@v5

@@ -26,10 +26,8 @@ runs:
         generate-run-shell: false
     # The builds of actions/setup-python need a newer C library than the container has, and Debian's Maven is old.
     - run: |
-        micromamba create --yes --quiet --prefix /opt/python --channel conda-forge python=3.15
-        curl -fsS https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz |
-          tar -xzC /opt
-        ln -s /opt/python/bin/python3 /opt/apache-maven-3.10.3/bin/mvn /usr/local/bin/
+        micromamba create --yes --quiet --prefix /opt/tools --channel conda-forge python=3.15 maven
+        ln -s /opt/tools/bin/python3 /opt/tools/bin/mvn /usr/local/bin/
       shell: bash
     - uses: actions/cache@v5
       with:

@@ -58,6 +58,7 @@ func TestOpenTransactionsAreNotMissed(t *testing.T) {
 	whileOpen := func(payload string, flags ...string) {
 		tx := must(r.pool.Begin(t.Context()))(t)
 		defer tx.Rollback(t.Context())
+		must(tx.Exec(t.Context(), `SET TRANSACTION ISOLATION LEVEL REPEATABLE READ`))(t) // so its message keeps the lower number
 		must(tx.Exec(t.Context(), `INSERT INTO outbox (payload) VALUES ($1)`, payload))(t)
 		r.run(1, "other transactions hold locks", adoptArgs(append(flags, "--timeout", "0s")...)...)
 		var step sync.WaitGroup

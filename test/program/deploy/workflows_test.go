@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -80,15 +79,10 @@ func TestQuickJobHasNoServers(t *testing.T) {
 	}
 }
 
-func TestWorkflowsCoverNodeFromTheOldestAcceptedVersion(t *testing.T) {
+func TestWorkflowsUseTheOldestAcceptedVersionOfNode(t *testing.T) {
 	oldest := firstMatch(t, "clients/node/package.json", `"node": ">=(\d+)"`)
-	tested := []string{firstMatch(t, ".github/actions/setup/action.yml", `default: '(\d+)'`)}
-	for _, version := range workflowJobs(t, "nightly.yml")["node"].Strategy.Matrix["node"] {
-		tested = append(tested, fmt.Sprint(version))
-	}
-	slices.Sort(tested)
-	if tested[0] != oldest {
-		t.Errorf("the package accepts Node.js %s, but the workflows test %v", oldest, tested)
+	if tested := firstMatch(t, ".github/actions/setup/action.yml", `node-version: (\d+)`); tested != oldest {
+		t.Errorf("the package accepts Node.js %s, but the workflows test %s", oldest, tested)
 	}
 }
 
