@@ -213,7 +213,7 @@ func TestInstallFromGit(t *testing.T) {
 	slow(t)
 	flit := buildRequirements(t)
 	env := []string{"REPO=" + repository(t), "PIP_FIND_LINKS=" + flit, "UV_FIND_LINKS=" + flit}
-	const pyproject = "[project]\nname = 'shop'\nversion = '1'\nrequires-python = '>=3.11'\n"
+	const pyproject = "[project]\nname = 'shop'\nversion = '1'\nrequires-python = '>=3.15'\n"
 
 	t.Run("pip builds the binary", func(t *testing.T) {
 		p := pythonProject(t, "go").with(env...).with("GOOS=plan9") // the binary is for this Python, whatever Go's default
