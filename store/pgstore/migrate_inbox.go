@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -38,7 +39,7 @@ func MigrateInbox(ctx context.Context, db DB, opts Options) (created bool, err e
 	if err != nil {
 		return false, err
 	}
-	applied, err := retryMigration(ctx, db, opts, nothingChanged, h.attemptInbox)
+	applied, err := retryMigration(ctx, db, opts, time.Now(), nothingChanged, h.attemptInbox)
 	return len(applied) > 0, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -29,10 +30,13 @@ const (
 )
 
 // installTriggers adds the missing triggers, and reports whether there were any.
-func (h history) installTriggers(ctx context.Context, db DB, opts Options) (installed bool, err error) {
+func (h history) installTriggers(ctx context.Context, db DB, opts Options, started time.Time) (installed bool, err error) {
 	const undone = "the migrations are applied, but not every message table has got its trigger"
-	for len(h) >= triggersSince {
-		steps, err := retryMigration(ctx, db, opts, undone, h.attemptTrigger)
+	if len(h) < triggersSince {
+		return false, nil
+	}
+	for {
+		steps, err := retryMigration(ctx, db, opts, started, undone, h.attemptTrigger)
 		if errors.Is(err, ErrLocked) {
 			err = fmt.Errorf("%w. If long transactions always overlap, let producers wait for them. Repeat this until it returns false: %s",
 				err, opts.Schema.sql(`SELECT {s}.commit_install(max_pause => '10 s')`))
@@ -42,7 +46,6 @@ func (h history) installTriggers(ctx context.Context, db DB, opts Options) (inst
 		}
 		installed = true
 	}
-	return false, nil
 }
 
 // attemptTrigger adds one trigger. It leaves the tables of a later version alone.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -110,6 +111,41 @@ func TestAnOpenProducerDelaysOnlyTheTriggerOfItsTable(t *testing.T) {
 	}
 	wantFinding(t, pool, "")
 	wantSameSchema(t, pool, migrated(t, pgstore.Options{}), "")
+}
+
+func TestOneTimeoutCoversAllTriggers(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	pool := atVersion(t, 17, 2)
+	var open []pgx.Tx
+	for shard := range 2 {
+		open = append(open, beginForTest(t, pool))
+		exec(t, open[shard], fmt.Sprintf(insertSQL, shard))
+	}
+	var left []time.Duration
+	waiting := func(w pgstore.Wait) {
+		if n := len(left); n < len(open) {
+			left = append(left, w.Left)
+			wantError(t, open[n].Commit(t.Context()), "")
+		}
+	}
+	mustAnswer[[]string](t)(pgstore.Migrate(t.Context(), pool, pgstore.Options{Waiting: waiting}))
+	if used := left[0] - left[1]; used < time.Second { // a pause and an attempt lie in between
+		t.Errorf("from one table to the next, the time that is left has shrunk by %v", used)
+	}
+}
+
+// Meanwhile, a producer that has waited for the previous table can finish.
+func TestAPauseComesBeforeTheLockOfATableInUse(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	exec(t, pool, `DROP TRIGGER commit_order ON postrider.log_0`)
+	exec(t, beginForTest(t, pool), fmt.Sprintf(insertSQL, 0))
+	began := time.Now()
+	wantError(t, runStatement(t, pool, `SELECT postrider.commit_install('0', '1 ms')`), "lock timeout")
+	if took := time.Since(began); took < 500*time.Millisecond {
+		t.Errorf("the attempt has ended after %v", took)
+	}
 }
 
 // A producer that waits for the first table has the second. Any wait for that one would be a deadlock.
