@@ -41,3 +41,14 @@ func TestAllowLargePayloadsBesideATransaction(t *testing.T) {
 		t.Errorf("above the new limit: %v", err)
 	}
 }
+
+func TestAllowLargePayloadsKeepsItsValidation(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{})
+	wantError(t, pgstore.AllowLargePayloads(t.Context(), pool, ""), "")
+	exec(t, beginForTest(t, pool), message("k", "open")) // it would keep a second validation from succeeding
+	wantError(t, pgstore.AllowLargePayloads(t.Context(), pool, ""), "")
+	if got := textOf(t, pool, `SELECT count(*)::text FROM pg_constraint WHERE contypid <> 0 AND NOT convalidated`); got != "0" {
+		t.Errorf("%s checks of domains are not validated", got)
+	}
+}
