@@ -3,11 +3,11 @@
 package event
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/outbox"
