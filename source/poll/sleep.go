@@ -102,7 +102,8 @@ func (w *watch) recordSleep(asked, moved bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s, r := &w.sleep, &w.lastResult
-	if moved || asked && s.armed && r.wakeBudget == 0 { // a commit uses the budget up, also if its numbers are not new
+	budgetUsed := asked && s.armed && r.wakeBudget == 0 // by a commit, whose numbers an earlier poll may have seen
+	if moved || budgetUsed {
 		s.lastMoved = time.Now()
 	}
 	if moved && asked {

@@ -124,6 +124,20 @@ func (s *sleeper) awaitUsualPace() {
 	})
 }
 
+// begin runs a statement in a transaction that stays open, at most until the test ends.
+func (s *sleeper) begin(sql string) pgx.Tx {
+	s.t.Helper()
+	tx, err := s.pool.Begin(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
+	if _, err := tx.Exec(s.t.Context(), sql); err != nil {
+		s.t.Fatal(err)
+	}
+	return tx
+}
+
 func (s *sleeper) awaitAll() {
 	s.t.Helper()
 	s.await("all messages arrive", func() bool { return s.missing("all") == 0 })
@@ -230,15 +244,8 @@ func TestAMessageWithoutANotificationArrivesWithTheNextPoll(t *testing.T) {
 
 func TestAnOpenTransactionKeepsTheRelayAwake(t *testing.T) {
 	s := startSleeper(t)
-	tx, err := s.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer tx.Rollback(t.Context()) //nolint:errcheck
 	s.await("the relay has begun", func() bool { return len(s.statements.times(aPoll, time.Time{})) > 1 })
-	if _, err := tx.Exec(t.Context(), `SELECT postrider.enqueue('orders', '{}')`); err != nil {
-		t.Fatal(err)
-	}
+	tx := s.begin(`SELECT postrider.enqueue('orders', '{}')`)
 	enqueued := time.Now()
 	s.await("the relay listens", func() bool { return len(s.statements.times(aSleepingPoll, enqueued)) > 5 })
 	s.awaitUsualPace()
@@ -252,14 +259,7 @@ func TestAnOpenTransactionKeepsTheRelayAwake(t *testing.T) {
 func TestARelayFallsAsleepAfterALongTransaction(t *testing.T) {
 	s := startSleeper(t)
 	s.awaitSleep()
-	tx, err := s.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer tx.Rollback(t.Context()) //nolint:errcheck
-	if _, err := tx.Exec(t.Context(), `SELECT postrider.enqueue('orders', '{}')`); err != nil {
-		t.Fatal(err)
-	}
+	tx := s.begin(`SELECT postrider.enqueue('orders', '{}')`)
 	enqueued := time.Now()
 	s.await("the relay has armed again", func() bool {
 		armings := s.statements.times(anArming, enqueued)
@@ -356,14 +356,7 @@ func TestSomeRelaysNeverListen(t *testing.T) {
 func TestALockedTableOfTimersDelaysNoMessage(t *testing.T) {
 	s := startSleeper(t)
 	s.awaitSleep()
-	tx, err := s.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer tx.Rollback(t.Context()) //nolint:errcheck
-	if _, err := tx.Exec(t.Context(), `LOCK TABLE postrider.timer`); err != nil {
-		t.Fatal(err)
-	}
+	s.begin(`LOCK TABLE postrider.timer`)
 	s.awaitSleep()
 	s.enqueue(1, "orders")
 	s.awaitAll()

@@ -205,7 +205,8 @@ func (l *Ledger) Exercise(source string, start func(source string) *programs.Pro
 	relay := start(source)
 	settle := func() {
 		l.t.Helper()
-		if l.AwaitArrival(); source == "wal" {
+		l.AwaitArrival()
+		if source == "wal" {
 			l.AwaitStream()
 		}
 	}

@@ -9,13 +9,14 @@ func (a actor) produce(t uint8) {
 		a.may("rolls back", func(s *step) { a.rollBack(s, t) })
 	}
 	script := a.statements[t]
+	onlyLateLockLeft := a.mistake == lockAfterCheck && script[tx.done:] == string(lockRow)
 	switch {
 	case tx.ended():
 	case tx.stage == logged:
 		a.does("becomes visible", func(s *step) { s.transactions[t], s.drawn[t] = transaction{stage: committed}, 0 })
 	case tx.toMove != 0 || tx.mustEmit:
 		a.move(t)
-	case tx.stage == working && (int(tx.done) == len(script) || a.mistake == lockAfterCheck && script[tx.done:] == string(lockRow)):
+	case tx.stage == working && (int(tx.done) == len(script) || onlyLateLockLeft):
 		a.does("begins its commit, and checks", func(s *step) {
 			s.transactions[t].stage = checked
 			s.follows[t] = s.visible()
@@ -64,7 +65,9 @@ func (p *protocol) checkKeys(s *step, t uint8) {
 	own := slices.DeleteFunc(slices.Clone(p.messages), func(m message) bool { return m.transaction != t || s.numbers[m.id] == 0 })
 	for i, m := range own {
 		isLast := !slices.ContainsFunc(own[i+1:], func(later message) bool { return later.key == m.key })
-		if !p.stale(&s.state, m) || p.mistake == checkFirstKey && m.key != own[0].key || p.mistake == checkLastMessage && !isLast {
+		keyOverlooked := p.mistake == checkFirstKey && m.key != own[0].key
+		messageOverlooked := p.mistake == checkLastMessage && !isLast
+		if keyOverlooked || messageOverlooked || !p.stale(&s.state, m) {
 			continue
 		}
 		for _, other := range own {

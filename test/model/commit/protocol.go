@@ -104,7 +104,8 @@ type actor struct {
 func (a actor) does(what string, change func(*step)) {
 	*a.steps = append(*a.steps, step{who: a.who, what: what, state: *a.from})
 	s := &(*a.steps)[len(*a.steps)-1]
-	if change(s); s.state == *a.from && s.broken == "" {
+	change(s)
+	if s.state == *a.from && s.broken == "" {
 		*a.steps = (*a.steps)[:len(*a.steps)-1]
 	}
 }

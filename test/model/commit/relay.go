@@ -69,7 +69,8 @@ func (r *relay) advance(to uint8) {
 
 // handOut sends a message, unless its number counts as done.
 func (p *protocol) handOut(s *step, number uint8, m message) {
-	if s.relay.advance(number); s.relay.gaps.has(number) {
+	s.relay.advance(number)
+	if s.relay.gaps.has(number) {
 		s.relay.gaps.remove(number)
 		p.send(s, m)
 	}
