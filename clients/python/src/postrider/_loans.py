@@ -252,6 +252,13 @@ class _DjangoSQLiteLoan(_DjangoLoan):
         super().__init__(wrapper)
         # This ends a running statement. interrupt() would also end ours, as long as the handler has an open iterator.
         self.raw.set_progress_handler(lambda: self.is_revoked, _SQLITE_PROGRESS_STEPS)
+        self.in_sqlite = threading.RLock()  # between two rows, it keeps the handler from starting again
+        self.cleanup.enter_context(override(wrapper, "create_cursor", self.create_cursor))
+
+    def create_cursor(self, name: str | None = None) -> object:
+        from ._sqlite_cursor import locked_cursor  # it needs Django
+
+        return locked_cursor(self.wrapper.connection, self.in_sqlite)
 
     def can_revoke(self) -> bool:
         return True
@@ -261,8 +268,8 @@ class _DjangoSQLiteLoan(_DjangoLoan):
         self.wrapper.execute_wrappers.insert(0, _refuse)
 
     def disconnect(self) -> None:
-        self.await_statement()
-        with suppress(self.wrapper.Database.Error):  # the handler has closed it
+        with self.in_sqlite, suppress(self.wrapper.Database.Error):  # the handler has closed it
+            self.await_statement()  # one that bypasses Django's cursors
             self.raw.execute("PRAGMA query_only = ON")
             self.raw.rollback()
 
