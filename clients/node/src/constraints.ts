@@ -8,23 +8,26 @@ type Violations = Record<string, { code: string; message: string }>;
 
 // SET CONSTRAINTS runs the pending checks. Each block ends with an error, whose rollback restores the constraints'
 // modes and makes the checks pending again. No error may reach the driver: postgres.js would fail the transaction.
-// The outbox's own trigger never fails. If it is the only one, nothing is checked: ALL would run it for each message.
+// The outbox's own triggers never fail. ALL would run them for each message, so it stands in only if a name is unusable.
 const probe = `DO $probe$
 DECLARE
   target text;
+  names text;
   violations jsonb := '{}';
 BEGIN
-  FOR target IN
-    WITH others AS (
-      SELECT connamespace, conname FROM pg_catalog.pg_constraint
-      WHERE condeferrable AND NOT (conname = 'commit_order' AND conrelid::regclass::text ~ '(^|[.])log_[0-9]+$')
+  FOR target, names IN
+    WITH others (name, is_usable) AS (
+      SELECT format('%s.%I', connamespace::regnamespace, conname), has_schema_privilege(connamespace, 'USAGE')
+      FROM pg_catalog.pg_constraint
+      WHERE condeferrable AND NOT pg_is_other_temp_schema(connamespace) AND oid NOT IN (
+        SELECT tgconstraint FROM pg_catalog.pg_trigger WHERE tgname IN ('commit_order', 'commit_wake')
+          AND tgfoid IN (SELECT oid FROM pg_catalog.pg_proc WHERE proname = 'commit_trigger'))
     )
-    SELECT 'ALL' WHERE EXISTS (TABLE others) UNION ALL
-    SELECT format('%s.%I', connamespace::regnamespace, conname) FROM others
-    WHERE has_schema_privilege(connamespace, 'USAGE')
+    SELECT 'ALL', CASE WHEN bool_and(is_usable) THEN string_agg(name, ', ') ELSE 'ALL' END FROM others HAVING count(*) > 0
+    UNION ALL SELECT name, name FROM others WHERE is_usable
   LOOP
     BEGIN
-      EXECUTE format('SET CONSTRAINTS %s IMMEDIATE', target);
+      EXECUTE format('SET CONSTRAINTS %s IMMEDIATE', names);
       RAISE SQLSTATE 'PRUND';
     EXCEPTION
       WHEN SQLSTATE 'PRUND' THEN

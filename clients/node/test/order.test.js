@@ -42,7 +42,7 @@ describe('the order of commits', () => {
 
   // The trigger shows by using up the budget of a sleeping relay.
   test('drain leaves the trigger to the commit', () => transaction(pool, async (tx) => {
-    await tx.query("SELECT setval('postrider.wake_budget', 1)");
+    await tx.query("CREATE TEMP TABLE deferring (id int UNIQUE DEFERRABLE) ON COMMIT DROP; SELECT setval('postrider.wake_budget', 1)");
     await send(tx, 'drained');
     assert.equal(await drain(tx, { name: 'a', topics: ['ordered'], async handler() {} }), 1);
     assert.deepEqual((await tx.query('SELECT last_value FROM postrider.wake_budget')).rows, [{ last_value: '1' }]);

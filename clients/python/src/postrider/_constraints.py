@@ -6,19 +6,24 @@ It covers all rows of the transaction, so a constraint that the test's own rows 
 
 from ._drivers import Driver
 
-# Notes in a setting of the transaction which constraints hold: ALL, or else their names.
-# The outbox's own trigger never fails. If it is the only one, nothing is checked: ALL would run it for each message.
+# Notes in a setting of the transaction which constraints hold: all together, or else single ones.
+# The outbox's own triggers never fail. ALL would run them for each message, so it stands in only if a name is unusable.
 NOTE = """DO $$
 DECLARE
     candidate text;
     holding text[] := '{}';
-    names text[] := ARRAY(
-        SELECT DISTINCT connamespace::regnamespace::text || '.' || quote_ident(conname)
-        FROM pg_constraint WHERE condeferrable AND NOT pg_is_other_temp_schema(connamespace)
-            AND NOT (conname = 'commit_order' AND conrelid::regclass::text ~ '(^|[.])log_[0-9]+$')
-    );
+    names text[];
+    together text;
 BEGIN
-    FOREACH candidate IN ARRAY CASE WHEN names = '{}' THEN names ELSE 'ALL'::text || names END LOOP
+    SELECT array_agg(name), CASE WHEN bool_and(is_usable) THEN string_agg(name, ', ') ELSE 'ALL' END
+    INTO names, together FROM (
+        SELECT DISTINCT connamespace::regnamespace::text || '.' || quote_ident(conname),
+            has_schema_privilege(connamespace, 'USAGE')
+        FROM pg_constraint WHERE condeferrable AND NOT pg_is_other_temp_schema(connamespace)
+            AND oid NOT IN (SELECT tgconstraint FROM pg_trigger WHERE tgname IN ('commit_order', 'commit_wake')
+                AND tgfoid IN (SELECT oid FROM pg_proc WHERE proname = 'commit_trigger'))
+    ) AS others (name, is_usable);
+    FOREACH candidate IN ARRAY CASE WHEN names IS NULL THEN '{}' ELSE together || names END LOOP
         BEGIN
             EXECUTE 'SET CONSTRAINTS ' || candidate || ' IMMEDIATE';
             RAISE SQLSTATE 'UNDO0';
@@ -26,7 +31,7 @@ BEGIN
             WHEN SQLSTATE 'UNDO0' THEN holding := holding || candidate;
             WHEN OTHERS THEN NULL;
         END;
-        EXIT WHEN holding = '{ALL}';
+        EXIT WHEN holding = ARRAY[together];
     END LOOP;
     PERFORM set_config('postrider.holding_constraints', holding::text, true);
 END $$"""

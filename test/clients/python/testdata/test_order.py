@@ -119,6 +119,7 @@ class Drain(unittest.TestCase):
         """The trigger shows by using up the budget of a sleeping relay."""
         topic = postrider.Topic("ordered", dict)
         with rolled_back(drivers.Django("admin")) as tx:
+            admin("CREATE TABLE deferring (id int UNIQUE DEFERRABLE)")
             admin("SELECT setval('postrider.wake_budget', 1)")
             topic.enqueue(tx, "drained", {})
             self.assertEqual(drain(tx, topic.handle("a")(lambda tx, message: None)), 1)
