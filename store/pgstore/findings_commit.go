@@ -15,7 +15,7 @@ import (
 
 // commitTriggersSQL describes the trigger of each message table in $1. $2 is the quoted schema. A grant is a statement
 // for something that the trigger's owner needs to move a message.
-const commitTriggersSQL = `SELECT t.oid IS NULL, coalesce(t.tgenabled IN ('D', 'R'), false),
+const commitTriggersSQL = `SELECT t.oid IS NULL, coalesce(t.tgenabled IN ('D', 'R') OR NOT t.tginitdeferred, false),
 		c.relreplident IS NOT DISTINCT FROM 'n' AND EXISTS (SELECT FROM pg_catalog.pg_publication_tables JOIN pg_catalog.pg_publication USING (pubname)
 			WHERE pubupdate AND tablename = c.relname AND to_regnamespace(quote_ident(schemaname)) = c.relnamespace),
 		ARRAY(SELECT format('GRANT %s TO %s', what, p.proowner::regrole) FROM (
@@ -32,6 +32,8 @@ const commitTriggersSQL = `SELECT t.oid IS NULL, coalesce(t.tgenabled IN ('D', '
 		LEFT JOIN pg_catalog.pg_trigger AS t ON t.tgrelid = c.oid AND t.tgname = 'commit_order'
 		LEFT JOIN pg_catalog.pg_proc AS p ON p.oid = t.tgfoid
 	ORDER BY l.place`
+
+const dropCommitTriggerSQL = `DROP TRIGGER commit_order ON {log}; DROP TRIGGER IF EXISTS commit_truncate ON {log}`
 
 // findCommitTriggers finds the message tables whose messages do not follow their commits.
 func findCommitTriggers(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOptions, s *admin.Status) error {
@@ -56,7 +58,7 @@ func findCommitTriggers(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.S
 		}
 		if t.Disabled {
 			disabled = append(disabled, tables[shard])
-			enabling = append(enabling, schema.lockedScript(shard, `ALTER TABLE {log} ENABLE TRIGGER commit_order`))
+			enabling = append(enabling, schema.lockedScript(shard, dropCommitTriggerSQL, commitTriggerSQL))
 		}
 		needs := t.Grants
 		if t.NoIdentity {

@@ -220,7 +220,9 @@ func TestATriggerThatCannotMoveFailsNoCommit(t *testing.T) {
 		"another table owner": {`ALTER TABLE postrider.log_0 OWNER TO postgres`, "cannot move"},
 		"another owner":       {`ALTER FUNCTION postrider.commit_order OWNER TO postgres`, "cannot move"},
 		"disabled":            {`ALTER TABLE postrider.log_0 DISABLE TRIGGER ALL`, "is disabled"},
-		"only for replicas":   {`ALTER TABLE postrider.log_0 ENABLE REPLICA TRIGGER commit_order`, "is disabled"},
+		"not deferred": {`DROP TRIGGER commit_order ON postrider.log_0;
+			CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON postrider.log_0 FOR EACH ROW EXECUTE FUNCTION postrider.commit_trigger()`, "not deferred"},
+		"only for replicas": {`ALTER TABLE postrider.log_0 ENABLE REPLICA TRIGGER commit_order`, "is disabled"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pool := poolAt(t, pgtest.DatabaseOn(t, server))

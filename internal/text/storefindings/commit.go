@@ -13,10 +13,10 @@ func CommitTriggerMissing(tables []string) admin.Finding {
 		phrase.Run("migrate up", "as the tables' owner: adds the trigger"))
 }
 
-// CommitTriggerDisabled reports message tables whose trigger does not fire. statement enables it.
+// CommitTriggerDisabled reports message tables whose trigger does not fire at commit. statement creates it again.
 func CommitTriggerDisabled(tables []string, statement string) admin.Finding {
-	f := bad(admin.KindLog, "the trigger commit_order is disabled on "+phrase.List(tables), unordered)
-	return fixedBy(f, statement, "as the tables' owner: enables the trigger")
+	f := bad(admin.KindLog, "the trigger commit_order is disabled or not deferred on "+phrase.List(tables), unordered)
+	return fixedBy(f, statement, "as the tables' owner: restores the trigger")
 }
 
 // CommitTriggerHindered reports message tables whose trigger lacks a privilege or a replica identity. statement adds it.
