@@ -13,14 +13,15 @@ import (
 	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
-// Each message table has a trigger that runs at commit. Adding it locks the table, and under load nobody gets the locks
-// of all tables at once. So the function commit_install adds one in each transaction; see the migration 0020_commit.
+// Each message table and the table of timers have a trigger that runs at commit. Adding it locks the table, and under
+// load nobody gets the locks of all tables at once. So the function commit_install adds one in each transaction; see the
+// migration 0020_commit.
 
 const (
 	// triggersSince is the first version with that function.
 	triggersSince = 20
 
-	// commitTriggerSQL has the statements of commit_install, for a table that nobody else can see yet.
+	// commitTriggerSQL has the statements of commit_install, for a message table that the caller has locked or created.
 	commitTriggerSQL = `CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON {log} DEFERRABLE INITIALLY DEFERRED
 		FOR EACH ROW EXECUTE FUNCTION {s}.commit_trigger();
 		CREATE TRIGGER commit_truncate BEFORE TRUNCATE ON {log} EXECUTE FUNCTION {s}.commit_trigger()`
@@ -61,9 +62,9 @@ func (h history) attemptTrigger(ctx context.Context, tx pgx.Tx, opts Options) ([
 	return []string{installation}, nil
 }
 
-// installScript returns a transaction for each message table, and one for the function's last step.
+// installScript returns a transaction for the timers, one for each message table, and one for the function's last step.
 func installScript(opts Options) string {
 	call := "pg_catalog." + quoteForTools(opts.Schema.sql(`SELECT {s}.commit_install()`))
 	line := pgtx.BeginScript + "; DO $migrate$ BEGIN EXECUTE " + call + "; END $migrate$; COMMIT;\n"
-	return "-- Each of these adds one missing trigger.\n" + strings.Repeat(line, cmp.Or(opts.Shards, DefaultShards)+1)
+	return "-- Each of these adds one missing trigger.\n" + strings.Repeat(line, cmp.Or(opts.Shards, DefaultShards)+2)
 }

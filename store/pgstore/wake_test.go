@@ -109,6 +109,27 @@ func TestOnlyTheFirstCommitOfEachProducerNotifies(t *testing.T) {
 	})
 }
 
+func TestOnlyATimerThatIsDueSoonNotifies(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	for _, step := range []struct {
+		before, key, after string
+		want               int
+	}{
+		{"", "late", "1 hour", 0},
+		{"", "soon", "200 ms", 1},
+		{"", "late", "0", 1}, // it replaces the first
+		{message("k", "") + message("k", "") + "SET CONSTRAINTS ALL IMMEDIATE;" + armSQL + ";", "checked", "0", 1},
+	} {
+		got := notificationsOf(t, pool, func() {
+			exec(t, pool, step.before+fmt.Sprintf(`SELECT postrider.schedule('t', '{}', '%s', not_before => now() + '%s')`, step.key, step.after))
+		})
+		if budget := textOf(t, pool, budgetSQL); got != step.want || budget != fmt.Sprint(1-step.want) {
+			t.Errorf("%s after %s: %d notifications, and the budget is %s", step.key, step.after, got, budget)
+		}
+	}
+}
+
 // A notifying commit keeps a lock of the whole server until it is flushed. The others do not need that lock, so they
 // can share a flush.
 func TestOneOfSixteenOpenTransactionsNotifies(t *testing.T) {

@@ -1,6 +1,7 @@
 -- postrider:compatible_from 17
 --
 -- A deferred trigger on each message table orders a key's messages by their commits, and wakes sleeping relays.
+-- One on the table of timers wakes them for a timer that is due soon.
 -- This migration locks no table, and can run again. It only defines the functions: commit_install adds the triggers.
 
 -- Until now, a check of this domain woke relays. Its owner may be another role, if it never had the check.
@@ -58,7 +59,7 @@ BEGIN
 END
 $order$;
 
--- This runs for each message when its transaction commits, and never fails. It runs as its owner, because a producer
+-- This runs for each message and timer when its transaction commits, and never fails. It runs as its owner, because a producer
 -- may not read messages. Each name has its schema, because setting a search_path would slow every commit.
 --
 -- The server prepares each expression anew in each transaction. So the first block finds out with few of them that
@@ -72,8 +73,10 @@ BEGIN
 	-- An earlier call may have checked this number. So a transaction's work is linear in its messages.
 	IF pg_catalog.current_setting('postrider.checked', true) OPERATOR(pg_catalog.=) 'on' THEN
 		checked := pg_catalog.current_setting(pg_catalog.concat('postrider.checked_', TG_RELID), true);
-		IF (CASE WHEN checked OPERATOR(pg_catalog.<>) '' THEN NEW.seq OPERATOR(pg_catalog.<@) checked::pg_catalog.int8range END) THEN
-			RETURN NULL;
+		IF checked OPERATOR(pg_catalog.<>) '' THEN -- never for a timer, which has no number
+			IF NEW.seq OPERATOR(pg_catalog.<@) checked::pg_catalog.int8range THEN
+				RETURN NULL;
+			END IF;
 		END IF;
 	END IF;
 
@@ -96,6 +99,11 @@ BEGIN
 					AND pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.<>) 'serializable' LIMIT 1;
 			END IF;
 {{- end}}
+		WHEN TG_TABLE_NAME OPERATOR(pg_catalog.=) 'timer' THEN
+			-- The polls of a sleeping relay find a later one in time; see idle_state.
+			IF NEW.not_before OPERATOR(pg_catalog.>) (pg_catalog.clock_timestamp() OPERATOR(pg_catalog.+) interval '2 s') THEN
+				RETURN NULL;
+			END IF;
 		END CASE;
 		IF NOT FOUND AND (pg_catalog.pg_sequence_last_value('{{.SchemaLiteral}}.wake_budget') OPERATOR(pg_catalog.>) 0) IS NOT TRUE THEN
 			RETURN NULL;
@@ -122,6 +130,9 @@ BEGIN
 	EXCEPTION WHEN OTHERS THEN
 		NULL; -- relays also poll
 	END;
+	IF TG_TABLE_NAME OPERATOR(pg_catalog.=) 'timer' THEN
+		RETURN NULL;
+	END IF;
 
 	BEGIN
 		tail := pg_catalog.pg_sequence_last_value(pg_catalog.concat('{{.SchemaLiteral}}.', TG_TABLE_NAME, '_seq')::pg_catalog.regclass);
@@ -151,6 +162,7 @@ CREATE OR REPLACE FUNCTION {{.Schema}}.commit_install(patience interval DEFAULT 
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = 0 AS $install$
 DECLARE
 	budget  CONSTANT regclass := '{{.SchemaLiteral}}.wake_budget';
+	timers  CONSTANT regclass := '{{.SchemaLiteral}}.timer';
 	at_once CONSTANT boolean := coalesce(current_setting('postrider.migrating', true) = 'on', false);
 	caller  CONSTANT text := current_setting('role');
 	began   CONSTANT timestamptz := clock_timestamp();
@@ -162,14 +174,18 @@ DECLARE
 	until   timestamptz;
 BEGIN
 	PERFORM pg_advisory_xact_lock(hashtextextended('postrider migrate ' || {{.SchemaText}}, 0));
-	tables := ARRAY(SELECT log FROM generate_series(0, {{len .Shards}} - 1) AS shard, to_regclass('{{.SchemaLiteral}}.log_' || shard) AS log
-		WHERE log IS NOT NULL AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = log AND tgname = 'commit_order')
-		ORDER BY shard LIMIT CASE WHEN NOT at_once THEN 1 END);
+	-- The timers come first, so that all is done once the message tables have their triggers.
+	tables := ARRAY(SELECT relation FROM (
+			SELECT -1, timers UNION ALL SELECT shard, to_regclass('{{.SchemaLiteral}}.log_' || shard) FROM generate_series(0, {{len .Shards}} - 1) AS shard
+		) AS wanted (place, relation)
+		WHERE relation IS NOT NULL AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = relation AND tgname IN ('commit_order', 'commit_wake'))
+		ORDER BY place LIMIT CASE WHEN NOT at_once THEN 1 END);
 	-- No WHEN: the server would parse it for each INSERT, which costs as much as the call.
-	steps := ARRAY(SELECT concat('LOCK TABLE ', log, ' IN SHARE ROW EXCLUSIVE MODE', CASE WHEN log <> tables[1] THEN ' NOWAIT' END,
-		'; CREATE OR REPLACE TRIGGER commit_truncate BEFORE TRUNCATE ON ', log, ' EXECUTE FUNCTION {{.SchemaLiteral}}.commit_trigger()',
-		'; CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON ', log,
-		' DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION {{.SchemaLiteral}}.commit_trigger()') FROM unnest(tables) AS log);
+	steps := ARRAY(SELECT concat('LOCK TABLE ', relation, ' IN SHARE ROW EXCLUSIVE MODE', CASE WHEN relation <> tables[1] THEN ' NOWAIT' END,
+		CASE WHEN relation = timers THEN '; CREATE CONSTRAINT TRIGGER commit_wake AFTER INSERT OR UPDATE ON '
+		ELSE concat('; CREATE OR REPLACE TRIGGER commit_truncate BEFORE TRUNCATE ON ', relation, ' EXECUTE FUNCTION {{.SchemaLiteral}}.commit_trigger()',
+			'; CREATE CONSTRAINT TRIGGER commit_order AFTER INSERT ON ') END,
+		relation, ' DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION {{.SchemaLiteral}}.commit_trigger()') FROM unnest(tables) AS relation);
 	-- Monitors take a sequence near its maximum for exhausted. A producer that waits for this lock has that of a
 	-- table, so it comes last.
 	IF (at_once OR steps = '{}') AND (SELECT seqmax = 16 FROM pg_sequence WHERE seqrelid = budget) THEN
