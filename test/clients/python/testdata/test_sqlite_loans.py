@@ -1,45 +1,43 @@
-"""Taking SQLite's connection from a running handler must not freeze the process."""
+"""If a handler entered SQLite while the worker takes its connection away, the whole process could freeze."""
 
-import faulthandler
 import threading
 import unittest
-from concurrent.futures import ThreadPoolExecutor
-from queue import SimpleQueue
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing
 
 import drivers  # noqa: F401  (it configures Django)
-from django.db import OperationalError, connections, transaction
+from django.db import connections
 
 from postrider._loans import _DjangoSQLiteLoan
 
-SLOW_ROWS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n WHERE i % 3000 = 0"
-FROZEN_SECONDS = 120
+READS = {
+    "fetchone": lambda cursor: cursor.fetchone(),
+    "fetchmany": lambda cursor: cursor.fetchmany(100),
+    "fetchall": lambda cursor: cursor.fetchall(),
+    "iteration": list,
+}
 
 
 class Revoking(unittest.TestCase):
-    def test_between_two_rows(self):
-        faulthandler.dump_traceback_later(FROZEN_SECONDS, exit=True)  # it needs no GIL
-        self.addCleanup(faulthandler.cancel_dump_traceback_later)
-        for _ in range(400):
-            loans, revoked = SimpleQueue(), threading.Event()
-            with ThreadPoolExecutor(1) as thread:
-                reading = thread.submit(read_forever, loans, revoked)
-                loans.get().revoke()
-                revoked.set()
-                self.assertRaisesRegex(OperationalError, "interrupted", reading.result)
+    def test_a_handler_waits_with_its_next_row(self):
+        for name, read in READS.items():
+            with self.subTest(name), closing(connections.create_connection("default")) as connection:
+                self.assertFalse(reads_during_revocation(connection, read))
 
 
-def read_forever(loans, revoked):
-    connection = connections["default"]
-    try:
-        with transaction.atomic():
-            loan = _DjangoSQLiteLoan(connection)
-            cursor = connection.cursor()
-            cursor.execute(SLOW_ROWS)
-            loans.put(loan)
-            try:
-                while cursor.fetchmany(100):
-                    pass
-            finally:
-                revoked.wait()
-    finally:
-        connection.close()
+def reads_during_revocation(connection, read):
+    connection.inc_thread_sharing()
+    connection.ensure_connection()
+    loan = _DjangoSQLiteLoan(connection)
+    cursor = connection.cursor()
+    cursor.execute("VALUES (1), (2), (3)")
+    has_read = threading.Event()
+    with ThreadPoolExecutor(1) as handler:
+
+        def let_the_handler_try():
+            if wait([handler.submit(read, cursor)], timeout=0.2).done:
+                has_read.set()
+
+        loan.await_statement = let_the_handler_try
+        loan.revoke()
+    return has_read.is_set()
