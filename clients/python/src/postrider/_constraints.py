@@ -6,44 +6,56 @@ It covers all rows of the transaction, so a constraint that the test's own rows 
 
 from ._drivers import Driver
 
-# Notes in a setting of the transaction which constraints hold: all together, or else single ones.
-# The outbox's own triggers never fail. ALL would run them for each message, so it stands in only if a name is unusable.
-NOTE = """DO $$
+# The deferrable constraints, except for the outbox's own triggers, which never fail.
+_CONSTRAINTS = """(
+    SELECT DISTINCT connamespace::regnamespace::text || '.' || quote_ident(conname),
+        has_schema_privilege(connamespace, 'USAGE')
+    FROM pg_constraint WHERE condeferrable AND NOT pg_is_other_temp_schema(connamespace)
+        AND oid NOT IN (SELECT tgconstraint FROM pg_trigger WHERE tgname IN ('commit_order', 'commit_wake')
+            AND tgfoid IN (SELECT oid FROM pg_proc WHERE proname = 'commit_trigger'))
+) AS constraints (name, is_usable)"""
+
+# Runs the checks of `candidate`. ALL would run those triggers for each message, so it stays only if a name is unusable.
+_RUN = f"""
+    IF candidate = 'ALL' THEN
+        names := (SELECT CASE WHEN bool_or(NOT is_usable) THEN 'ALL' ELSE string_agg(name, ', ') END
+            FROM {_CONSTRAINTS});
+    ELSE
+        names := candidate;
+    END IF;
+    IF names IS NOT NULL THEN
+        EXECUTE 'SET CONSTRAINTS ' || names || ' IMMEDIATE';
+    END IF;"""
+
+# Notes in a setting of the transaction which constraints hold: ALL, or else their names.
+NOTE = f"""DO $$
 DECLARE
     candidate text;
-    holding text[] := '{}';
-    names text[];
-    together text;
+    names text;
+    holding text[] := '{{}}';
 BEGIN
-    SELECT array_agg(name), CASE WHEN bool_and(is_usable) THEN string_agg(name, ', ') ELSE 'ALL' END
-    INTO names, together FROM (
-        SELECT DISTINCT connamespace::regnamespace::text || '.' || quote_ident(conname),
-            has_schema_privilege(connamespace, 'USAGE')
-        FROM pg_constraint WHERE condeferrable AND NOT pg_is_other_temp_schema(connamespace)
-            AND oid NOT IN (SELECT tgconstraint FROM pg_trigger WHERE tgname IN ('commit_order', 'commit_wake')
-                AND tgfoid IN (SELECT oid FROM pg_proc WHERE proname = 'commit_trigger'))
-    ) AS others (name, is_usable);
-    FOREACH candidate IN ARRAY CASE WHEN names IS NULL THEN '{}' ELSE together || names END LOOP
+    FOREACH candidate IN ARRAY 'ALL'::text || ARRAY(SELECT name FROM {_CONSTRAINTS}) LOOP
         BEGIN
-            EXECUTE 'SET CONSTRAINTS ' || candidate || ' IMMEDIATE';
+            {_RUN}
             RAISE SQLSTATE 'UNDO0';
         EXCEPTION
             WHEN SQLSTATE 'UNDO0' THEN holding := holding || candidate;
             WHEN OTHERS THEN NULL;
         END;
-        EXIT WHEN holding = ARRAY[together];
+        EXIT WHEN holding = '{{ALL}}';
     END LOOP;
     PERFORM set_config('postrider.holding_constraints', holding::text, true);
 END $$"""
 
 # Fails as a commit would, if one of the noted constraints no longer holds.
-CHECK = """DO $$
+CHECK = f"""DO $$
 DECLARE
     candidate text;
+    names text;
     holding text[] := nullif(current_setting('postrider.holding_constraints', true), '');
 BEGIN
-    FOREACH candidate IN ARRAY coalesce(holding, '{}') LOOP
-        EXECUTE 'SET CONSTRAINTS ' || candidate || ' IMMEDIATE';
+    FOREACH candidate IN ARRAY coalesce(holding, '{{}}') LOOP
+        {_RUN}
     END LOOP;
     RAISE SQLSTATE 'UNDO0';
 EXCEPTION

@@ -124,3 +124,15 @@ class Drain(unittest.TestCase):
             topic.enqueue(tx, "drained", {})
             self.assertEqual(drain(tx, topic.handle("a")(lambda tx, message: None)), 1)
             self.assertEqual(admin("SELECT last_value FROM postrider.wake_budget"), [(1,)])
+
+    def test_a_handler_may_drop_a_deferrable_constraint(self) -> None:
+        topic = postrider.Topic("ordered", dict)
+        with rolled_back(drivers.Django("admin")) as tx:
+            admin("CREATE TABLE deferring (id int UNIQUE DEFERRABLE)")
+            topic.enqueue(tx, "drained", {})
+
+            @topic.handle("a")
+            def drop(tx: Any, message: Any) -> None:
+                admin("DROP TABLE deferring")
+
+            self.assertEqual(drain(tx, drop), 1)
