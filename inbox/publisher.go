@@ -264,7 +264,8 @@ type Attempt struct {
 // AttemptOf returns the Attempt from the context of a handler of Inbox.Publisher. Behind a broker, which
 // counts deliveries itself, it returns the zero value.
 func AttemptOf(ctx context.Context) Attempt {
-	return Attempt(contract.AttemptOf(ctx, 0))
+	attempt := contract.AttemptOf(ctx, 0)
+	return Attempt{Number: attempt.Number, Last: attempt.Last, EnqueuedAt: attempt.EnqueuedAt}
 }
 
 const (

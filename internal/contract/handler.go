@@ -26,6 +26,10 @@ type Inbox struct {
 	// get the same result. A key's messages come in their order. The relay splits a batch that fails, and an
 	// error counts against a message only when that was alone in its call.
 	BatchSize int
+	// Events says which messages the handler takes and ignores. It is nil if the handler takes all.
+	Events *Events
+	// GivesUp reports whether the handler has a give-up function for an event. It does not block, and may be nil.
+	GivesUp func(Event) bool
 	// FixedSlots means that the handler cannot run another call in place of an overdue one.
 	FixedSlots bool
 	// ExtraCalls returns how many calls the publisher takes beyond the route's concurrency. It lets them wait briefly,
@@ -178,6 +182,7 @@ type Attempt struct {
 	Number     int  // from 1
 	Last       bool // an error fails the message
 	EnqueuedAt time.Time
+	Failure    *Failure // not nil: the call has only this message, and is for the give-up function
 }
 
 type attemptsKey struct{}

@@ -12,6 +12,10 @@ const Snoozed = "snoozed for "
 // The packages for Node.js and Python have the same words.
 const PartlyCommitted = "a retry will skip it"
 
+// NoFunction is part of the error for a message whose event type a handler neither takes nor ignores. The topic, the type
+// and the advice follow it.
+const NoFunction = "the handler has no function for"
+
 // Relays store these in place of an error, for messages that they have postponed.
 const (
 	Waits             = "waits for " // begins all of them

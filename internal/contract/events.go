@@ -1,0 +1,74 @@
+package contract
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/outbox"
+)
+
+// Event names the messages of one type in one topic.
+type Event struct {
+	Topic string `json:"topic"`
+	Type  string `json:"type"`
+}
+
+// EventOf returns the event of a message.
+func EventOf(m *outbox.Message) Event { return Event{m.Topic, m.Type} }
+
+func (e Event) String() string {
+	if e.Type == "" {
+		return fmt.Sprintf("topic %q", e.Topic)
+	}
+	return fmt.Sprintf("topic %q, type %q", e.Topic, e.Type)
+}
+
+// OtherTypes is the type, among Events.Ignored, that stands for all types of its topic without a function.
+const OtherTypes = "*"
+
+// Events says what a typed handler does with each event. A nil Events takes every message. Relays store it in their
+// reports, as JSON.
+type Events struct {
+	// Taken are the events that have a function.
+	Taken []Event `json:"taken"`
+	// Ignored are the events whose messages count as sent without a call and without an inbox record, unless they are taken.
+	Ignored []Event `json:"ignored"`
+}
+
+// Takes reports whether the handler has a function for the event.
+func (e *Events) Takes(event Event) bool { return e == nil || slices.Contains(e.Taken, event) }
+
+// Ignores reports whether the handler ignores the event.
+func (e *Events) Ignores(event Event) bool {
+	if e.Takes(event) {
+		return false
+	}
+	return slices.Contains(e.Ignored, event) || slices.Contains(e.Ignored, Event{event.Topic, OtherTypes})
+}
+
+// ErrNoFunction is part of the error for a message whose event is neither taken nor ignored.
+var ErrNoFunction = errors.New(stored.NoFunction)
+
+const (
+	// RolloutTime is how long after its due time a message with ErrNoFunction spends no attempts, because a worker with
+	// the function may still come. Django's tasks have the same values.
+	RolloutTime = time.Hour
+	// RolloutRetry is the pause between its deliveries during that time.
+	RolloutRetry = 10 * time.Second
+)
+
+// NoFunction returns the error for an event that is neither taken nor ignored. ignoreOption is how users ignore a type in
+// the handler's language, with TYPE in place of the quoted type.
+func NoFunction(event Event, ignoreOption string) error {
+	what := event.String()
+	if event.Type == "" {
+		what += " without a type"
+	}
+	option := strings.Replace(ignoreOption, "TYPE", strconv.Quote(event.Type), 1)
+	return outbox.Retryable(fmt.Errorf("%w %s: deploy one, or add %s", ErrNoFunction, what, option))
+}
