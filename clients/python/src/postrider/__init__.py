@@ -9,7 +9,8 @@ from ._decode import from_kafka, from_sqs
 from ._drivers import NoTransactionError, Tx
 from ._errors import PermanentError, Snooze, UnavailableError, WorkerError
 from ._handler import Handler
-from ._message import Message, Received
+from ._message import Failure, Message, Received
+from ._middleware import Call
 from ._receivers import webhook_view
 from ._sync import cancel, enqueue, enqueued, forget, lock_keys, migrate, once, schedule
 from ._topic import Topic
@@ -17,6 +18,8 @@ from ._webhook import WebhookError, verify_webhook
 from ._work import work
 
 __all__ = [
+    "Call",
+    "Failure",
     "Handler",
     "Message",
     "NoTransactionError",

@@ -1,32 +1,42 @@
 """Chooses the functions for the messages of a route."""
 
-from collections.abc import Callable, Sequence
+import json
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from itertools import groupby
 from typing import Any
 
-from ._event import describe
 from ._handler import Declaration, Kind
 from ._message import Received
 
 # A function, and its last argument: a message or a list of them.
 Step = tuple[Callable[..., Any], Received | list[Received]]
 
-_CAPTURED_TYPES = ("created", "updated", "snapshot", "deleted")
+IGNORE_OPTION = "the option ignore=[TYPE]"
+
+_OTHER_TYPES = "*"
 
 
 class Untyped:
-    """The one function of a handler that is given as a mapping."""
+    """The one function of a handler that is given as a mapping, and its give-up function."""
 
     kind = Kind.HANDLE
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., Any], give_up: Callable[..., Any] | None) -> None:
         self.functions = [function]
+        self.give_up_functions = [] if give_up is None else [give_up]
 
-    def skips(self, message: Received) -> bool:
+    def start_fields(self) -> dict[str, Any]:
+        return {"give_up": _as_json([("*", "*")] if self.give_up_functions else [])}
+
+    def ignores(self, message: Received) -> bool:
         return False
 
+    def can_give_up(self, message: Received) -> bool:
+        return bool(self.give_up_functions)
+
     def steps(self, messages: Sequence[Received]) -> list[Step]:
-        return [(self.functions[0], message) for message in messages]
+        return [((self.give_up_functions if message.failure else self.functions)[0], message) for message in messages]
 
 
 class Typed:
@@ -35,8 +45,10 @@ class Typed:
     def __init__(self, declarations: Sequence[Declaration]) -> None:
         self.name, self.kind = declarations[0].name, declarations[0].kind
         self.functions = [declaration.function for declaration in declarations]
+        self.give_up_functions = [declaration.give_up for declaration in declarations if declaration.give_up]
+        self.topics = sorted({declaration.event.topic for declaration in declarations})
         self.by_event: dict[tuple[str, str], Declaration] = {}
-        self.declared_types: dict[str, set[str]] = {}  # by topic
+        self.ignored: set[tuple[str, str]] = set()
         self.for_any_type = next((other for other in declarations if other.event.has_any_type), None)
         self.options: dict[str, Any] = {}
         for declaration in declarations:
@@ -51,7 +63,7 @@ class Typed:
         for option, value in declaration.options.items():
             if self.options.setdefault(option, value) != value:
                 raise self.conflict(f"differ in the option {option}")
-        self.declared_types.setdefault(event.topic, set()).update(event.declared_types)
+        self.ignored.update((event.topic, type) for type in declaration.ignore)
 
     def conflict(self, problem: str) -> ValueError:
         return ValueError(
@@ -59,35 +71,57 @@ class Typed:
             "Handlers of one name share a route and an inbox: change one of them, or give it its own name"
         )
 
-    def skips(self, message: Received) -> bool:
-        """Whether the topic declares the message's type, and no function takes it."""
-        is_declared = message.type in self.declared_types.get(message.topic, ())
-        return is_declared and _event_of(message) not in self.by_event
+    def start_fields(self) -> dict[str, Any]:
+        """With these, the relay delivers only what has a function."""
+        if self.for_any_type:
+            return {}
+        return {
+            "events": {"taken": _as_json(self.by_event), "ignored": _as_json(self.ignored)},
+            "give_up": _as_json(event for event, declaration in self.by_event.items() if declaration.give_up),
+        }
+
+    def declaration_of(self, message: Received) -> Declaration | None:
+        return self.by_event.get(_event_of(message), self.for_any_type)
+
+    def ignores(self, message: Received) -> bool:
+        is_listed = _event_of(message) in self.ignored or (message.topic, _OTHER_TYPES) in self.ignored
+        return is_listed and self.declaration_of(message) is None
+
+    def can_give_up(self, message: Received) -> bool:
+        declaration = self.declaration_of(message)
+        return declaration is not None and declaration.give_up is not None
 
     def steps(self, messages: Sequence[Received]) -> list[Step]:
-        """Decode messages that are not skipped. Raise ValueError before any function has run."""
+        """Decode messages that are not ignored. Raise ValueError before any function has run.
+
+        A message with a `failure` comes alone, and goes to the give-up function.
+        """
         steps: list[Step] = []
         for event, consecutive in groupby(messages, _event_of):
             declaration = self.by_event.get(event, self.for_any_type)
             if declaration is None:
-                raise ValueError(self.undeclared(*event))
+                raise _no_function(*event)
             decoded = [declaration.event.with_data(message) for message in consecutive]
-            if self.kind is Kind.BATCH:
+            if declaration.give_up and decoded[0].failure:
+                steps.append((declaration.give_up, decoded[0]))
+            elif self.kind is Kind.BATCH:
                 steps.append((declaration.function, decoded))
             else:
                 steps.extend((declaration.function, message) for message in decoded)
         return steps
 
-    def undeclared(self, topic: str, type: str) -> str:
-        if topic not in self.declared_types:
-            return f"no handler with the name {self.name!r} takes {describe(topic, type)}: add one, and deploy it"
-        what = f"the type {type!r}" if type else "messages without a type"
-        hint = f". For a captured table, declare {', '.join(_CAPTURED_TYPES)}" if type in _CAPTURED_TYPES else ""
-        return (
-            f"topic {topic!r} does not declare {what}: declare it with event({type!r}, ...) "
-            f"to handle or skip such messages, and deploy that{hint}"
-        )
+
+def _no_function(topic: str, type: str) -> ValueError:
+    """Return what the relay says in a worker, word for word."""
+    quote = partial(json.dumps, ensure_ascii=False)
+    what = f"topic {quote(topic)}, type {quote(type)}" if type else f"topic {quote(topic)} without a type"
+    option = IGNORE_OPTION.replace("TYPE", quote(type))
+    return ValueError(f"the handler has no function for {what}: deploy one, or add {option}")
 
 
 def _event_of(message: Received) -> tuple[str, str]:
     return message.topic, message.type
+
+
+def _as_json(events: Iterable[tuple[str, str]]) -> list[dict[str, str]]:
+    return [{"topic": topic, "type": type} for topic, type in sorted(events)]

@@ -14,7 +14,6 @@ class Event:
     type: str
     schema: str | None
     codec: Codec
-    declared_types: dict[str, str]  # the name of each type's data class; shared by all events of the topic
     has_any_type: bool = False  # only for a queue of tasks, where the type names the task
 
     def __str__(self) -> str:

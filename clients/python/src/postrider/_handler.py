@@ -28,6 +28,7 @@ _MINIMUMS = {"retry_factor": 1, "rate": 0, "total_rate": 0}
 class HandlerOptions(TypedDict, total=False):
     """A duration is a timedelta or a number of seconds."""
 
+    ignore: list[str] | tuple[str, ...]  # types of this topic that need no function; "*" is all others
     max_attempts: int  # including the first; 10
     retry_initial: timedelta | float  # the delay after the first attempt; 1 second
     retry_factor: float  # multiplies each further delay; 2
@@ -67,6 +68,9 @@ class Declaration:
     event: Event
     options: Mapping[str, Any]  # durations are timedeltas
     function: Callable[..., Any]
+    # Unlike the options, these may differ among the handlers of one name.
+    ignore: tuple[str, ...]
+    give_up: Callable[..., Any] | None
 
 
 class Handler(Generic[P, R]):
@@ -90,32 +94,55 @@ class Handler(Generic[P, R]):
         return f"<postrider.Handler {self.name!r} of {self._declaration.event}>"
 
 
-def decorator(kind: Kind, event: Event, name: str, options: Mapping[str, Any]) -> Callable[[Any], Any]:
+def decorator(
+    kind: Kind, event: Event, name: str, give_up: Callable[..., Any] | None, options: Mapping[str, Any]
+) -> Callable[[Any], Any]:
     if callable(name):
         raise TypeError(f'a handler needs a name, which its progress is stored under: write {kind.value}("billing")')
     if not check_text("a handler's name", name):
         raise ValueError(f'{event}: the name of a handler is empty: pass one such as "billing"')
     checked = _checked_options(kind, name, options)
+    ignore = checked.pop("ignore", ())
+    if not isinstance(ignore, list | tuple) or not all(isinstance(type, str) for type in ignore):
+        raise TypeError(f'handler {name}: ignore must be a list of event types, such as ["order.refunded"] or ["*"]')
 
     def declare(function: Callable[..., Any]) -> Handler:
         if isinstance(function, Handler):  # the inner one would have no name in its module, and would never run
             raise TypeError(f"handler {name}: the function is already a handler: define another one that calls it")
         try:
             check_parameters(function, kind)
+            if give_up is not None:
+                check_give_up(give_up, kind, is_async=is_async_function(function))
         except TypeError as error:
             raise TypeError(f"handler {name}: {error}") from None
-        return Handler(Declaration(name, kind, event, checked, function))
+        return Handler(Declaration(name, kind, event, checked, function, tuple(ignore), give_up))
 
     return declare
 
 
-def check_parameters(function: Callable[..., object], kind: Kind) -> None:
+def check_parameters(function: Callable[..., object], kind: Kind, role: str = "handler") -> None:
     try:
         # An annotation may name what is imported only under TYPE_CHECKING.
         inspect.signature(function, follow_wrapped=False, annotation_format=Format.FORWARDREF).bind(*kind.parameters)
     except TypeError:
         count = "one argument" if kind is Kind.WITHOUT_TX else "two arguments"
-        raise TypeError(f"handler must be a function with {count}: handler({', '.join(kind.parameters)})") from None
+        raise TypeError(f"{role} must be a function with {count}: {role}({', '.join(kind.parameters)})") from None
+
+
+def check_give_up(function: Callable[..., object], kind: Kind, *, is_async: bool | None) -> None:
+    """`is_async` is that of its handler."""
+    check_parameters(function, Kind.HANDLE if kind is Kind.BATCH else kind, "give_up")
+    if {is_async, is_async_function(function)} == {True, False}:
+        raise TypeError(f"give_up must be defined like its handler, with `{'async def' if is_async else 'def'}`")
+
+
+def is_async_function(function: Callable[..., object]) -> bool | None:
+    """Return None if only a call can tell, as for a lambda, which may return a coroutine."""
+    if inspect.iscoroutinefunction(function):
+        return True
+    inner = inspect.unwrap(function)
+    is_sync = inspect.isroutine(inner) and not inspect.iscoroutinefunction(inner) and inner.__name__ != "<lambda>"
+    return False if is_sync else None
 
 
 def _checked_options(kind: Kind, name: str, options: Mapping[str, Any]) -> dict[str, Any]:
@@ -139,7 +166,7 @@ def _checked_options(kind: Kind, name: str, options: Mapping[str, Any]) -> dict[
 
 
 def for_consumer(handler: Callable[..., Any]) -> Callable[..., Any]:
-    """Return the function for `once`. That of a Handler gets the message with its data."""
+    """Return the function for `once`. That of a Handler gets the message with its data. Its options do not apply."""
     if not isinstance(handler, Handler):
         return handler
     declaration = handler._declaration

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from functools import wraps
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, Generic, Literal, TypeVar, cast
 from uuid import UUID
 
 from . import _json
@@ -44,12 +44,20 @@ class Message:
     id: UUID | str | None = None
 
 
+@dataclass(frozen=True)
+class Failure:
+    """Why a message is given up. `error` is the text that would have been stored with it."""
+
+    state: Literal["failed", "expired"]
+    error: str
+
+
 @dataclass(frozen=True, kw_only=True)
 class Received(Message, Generic[T]):
     """A message from a worker, a broker, a webhook or `enqueued`. A field that the message does not have is empty.
 
     `data` is the decoded payload, in the handlers of a Topic. Only a worker knows `attempt`, which counts from 1,
-    `last_attempt` and `enqueued_at`.
+    `last_attempt` and `enqueued_at`. Only a give-up function gets a `failure`.
     """
 
     payload: bytes
@@ -59,6 +67,7 @@ class Received(Message, Generic[T]):
     attempt: int = field(default=0, compare=False)
     last_attempt: bool = field(default=False, compare=False)
     enqueued_at: datetime | None = field(default=None, compare=False)
+    failure: Failure | None = field(default=None, compare=False)
 
     def json(self) -> Any:
         """Parse the payload as JSON."""

@@ -38,7 +38,7 @@ class SideEffect(Attempt):
         try:
             self.call.check_start()
             with _django_state.checking_health(), self.interruptible(), self.calling():
-                for function, message in self.handler.dispatch.steps(self.messages):
+                for function, message in self.steps(self.messages):
                     call(function, message)
         except BaseException as error:
             self.fail(error)
@@ -48,7 +48,7 @@ class SideEffect(Attempt):
         try:
             await self.call.check_start_async()
             with self.calling():
-                for function, message in self.handler.dispatch.steps(self.messages):
+                for function, message in self.steps(self.messages):
                     await call_async(function, message)
         except (Exception, asyncio.CancelledError, SystemExit) as error:
             self.fail(error)

@@ -14,6 +14,7 @@ from ._handler import BatchOptions, Handler, HandlerOptions, Kind, decorator
 from ._message import Key, Message, Received, TimerKey, check_text
 
 type _Result = Awaitable[object] | None
+type _GiveUp[T] = Callable[[Any, Received[T]], _Result]
 
 
 class Fields(TypedDict, total=False):
@@ -45,7 +46,7 @@ class Topic[T]:
             raise ValueError(f'topic {name!r}: the name must not be empty or contain "*": use one such as "orders"')
         if schema is not None:
             check_text("schema", schema)
-        self._event = _declare(name, data, type, schema, declared_types={})
+        self._event = _declare(name, data, type, schema)
 
     @property
     def name(self) -> str:
@@ -60,9 +61,9 @@ class Topic[T]:
         return f"<postrider.Topic: {self._event}>"
 
     def event[E](self, type: str, data: builtins.type[E]) -> Topic[E]:
-        """Declare another event type of this topic. Handlers skip the declared types that they do not take."""
+        """Declare another event type of this topic. Each handler of the topic needs a function for it, or `ignore`."""
         sibling: Topic[E] = Topic.__new__(Topic)
-        sibling._event = _declare(self.name, data, type, self._event.schema, self._event.declared_types)
+        sibling._event = _declare(self.name, data, type, self._event.schema)
         return sibling
 
     def enqueue(self, tx: Tx, key: Key, data: T, **fields: Unpack[Fields]) -> UUID:
@@ -134,37 +135,41 @@ class Topic[T]:
         return data
 
     def handle[C, R: _Result](
-        self, name: str, **options: Unpack[HandlerOptions]
+        self, name: str, *, give_up: _GiveUp[T] | None = None, **options: Unpack[HandlerOptions]
     ) -> Callable[[Callable[[C, Received[T]], R]], Handler[[C, Received[T]], R]]:
         """Declare function(tx, message) as a handler. Its transaction commits once for each message, in key order.
 
         `name` names the route and its inbox. Handlers of one name share both, so a key's events stay in order.
+
+        A worker calls give_up(tx, message) when a message of this type would fail or expire, and `message.failure` says
+        why. If it returns, the message is done. Either the handler or that function commits, never both.
         """
-        return decorator(Kind.HANDLE, self._event, name, options)
+        return decorator(Kind.HANDLE, self._event, name, give_up, options)
 
     def handle_without_tx[R: _Result](
-        self, name: str, **options: Unpack[HandlerOptions]
+        self, name: str, *, give_up: Callable[[Received[T]], _Result] | None = None, **options: Unpack[HandlerOptions]
     ) -> Callable[[Callable[[Received[T]], R]], Handler[[Received[T]], R]]:
-        """Declare function(message) as a handler without a transaction. It runs at least once, in key order."""
-        return decorator(Kind.WITHOUT_TX, self._event, name, options)
+        """Declare function(message) as a handler without a transaction. It runs at least once, in key order.
+
+        give_up(message) runs at least once too, and can follow a call whose effect has happened.
+        """
+        return decorator(Kind.WITHOUT_TX, self._event, name, give_up, options)
 
     def handle_batch[C, R: _Result](
-        self, name: str, **options: Unpack[BatchOptions]
+        self, name: str, *, give_up: _GiveUp[T] | None = None, **options: Unpack[BatchOptions]
     ) -> Callable[[Callable[[C, list[Received[T]]], R]], Handler[[C, list[Received[T]]], R]]:
         """Declare function(tx, messages) as a handler of several messages in one transaction. Each commits once.
 
         If it raises, the batch is split. Only the error of a message that was alone spends an attempt.
+        give_up(tx, message) gets one message.
         """
-        return decorator(Kind.BATCH, self._event, name, options)
+        return decorator(Kind.BATCH, self._event, name, give_up, options)
 
 
-def _declare(topic: str, data: object, type: str, schema: str | None, declared_types: dict[str, str]) -> Event:
-    data_name = repr(data)  # a reload makes a new class with the same name
-    if declared_types.get(check_text("type", type), data_name) != data_name:
-        raise ValueError(f"topic {topic!r} already declares the type {type!r} for other data: give each its own type")
+def _declare(topic: str, data: object, type: str, schema: str | None) -> Event:
+    check_text("type", type)
     try:
         codec = Codec(data)
     except TypeError as error:
         raise TypeError(f"{describe(topic, type)}: {error}") from None
-    declared_types[type] = data_name
-    return Event(topic, type, schema, codec, declared_types)
+    return Event(topic, type, schema, codec)

@@ -19,6 +19,7 @@ from ._message import Received
 from ._options import Config, Options, configure
 from ._relay import log
 from ._side_effect import SideEffect
+from ._surrounded import Surrounded
 from ._threads import Job, Threads
 from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
 
@@ -32,6 +33,7 @@ def work(
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], None] | None = None,
+    give_up: Callable[[Any, Received], None] | None = None,
     stop: threading.Event | None = None,
     **options: Unpack[Options],
 ) -> None:
@@ -47,9 +49,12 @@ def work(
     Each call gets its own copy of the caller's context variables, and its own application context of Flask or Quart
     if the caller has one.
 
-    A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally its own `concurrency`,
-    `timeout` (a timedelta) and `route`. Its `route` replaces single keys of the worker's. A single mapping can be given
-    as keywords instead.
+    A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally `give_up` and its own
+    `concurrency`, `timeout` (a timedelta) and `route`. Its `route` replaces single keys of the worker's. A single
+    mapping can be given as keywords instead.
+
+    Each `middleware` gets a `Call`, and returns a context manager that surrounds it, including its commit. It sees the
+    call's exception, and may raise another instead. Swallowing it changes nothing.
 
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
     handlers finish. With `once`, it returns when nothing is due.
@@ -57,7 +62,7 @@ def work(
     """
     if transaction is None:
         transaction = _django_settings.transaction_for(database_url)
-    config = configure(handlers, name, topics, handler, database_url, transaction, options)
+    config = configure(handlers, name, topics, handler, give_up, database_url, transaction, options)
     _ThreadWorker(config, transaction).run(stop)
 
 
@@ -68,6 +73,7 @@ def run(
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], None] | None = None,
+    give_up: Callable[[Any, Received], None] | None = None,
     stop: threading.Event | None = None,
     exit_when_stuck: bool = False,
     **options: Unpack[Options],
@@ -78,7 +84,7 @@ def run(
     """
     if transaction is None:
         transaction = _django_settings.transaction_for(database_url)
-    config = configure(handlers, name, topics, handler, database_url, transaction, options)
+    config = configure(handlers, name, topics, handler, give_up, database_url, transaction, options)
     _ThreadWorker(config, transaction, exit_when_stuck=exit_when_stuck).run(stop)
 
 
@@ -139,7 +145,7 @@ class _ThreadWorker(Worker):
     def serve(self, route: Route, attempt: Attempt) -> Callable[[], None] | None:
         self.thread_of[attempt] = threading.current_thread()
         with _django_state.thread_caches():
-            attempt.run()
+            (Surrounded(attempt) if self.config.middleware else attempt).run()
         del self.thread_of[attempt]
         if attempt.state is State.ABANDONED:
             route.abandoned.discard(attempt)

@@ -19,6 +19,7 @@ from ._handler import Handler
 from ._message import Received
 from ._options import Config, Options, configure
 from ._relay import log
+from ._surrounded import Surrounded
 from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
 
 _DROP_SECONDS = 1  # how long a task may take to notice that its connection was dropped
@@ -31,6 +32,7 @@ async def work(
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], Awaitable[object]] | None = None,
+    give_up: Callable[[Any, Received], Awaitable[object]] | None = None,
     stop: asyncio.Event | None = None,
     **options: Unpack[Options],
 ) -> None:
@@ -39,7 +41,7 @@ async def work(
     This runs until its task is cancelled or `stop` is set, and then lets running handlers finish. Without
     `stop` it also returns after SIGTERM, unless the application handles that signal.
     """
-    config = configure(handlers, name, topics, handler, database_url, transaction, options)
+    config = configure(handlers, name, topics, handler, give_up, database_url, transaction, options)
     await _TaskWorker(config, transaction).run(stop)
 
 
@@ -118,7 +120,7 @@ class _TaskWorker(Worker):
 
     async def serve(self, route: Route, attempt: Attempt) -> None:
         async with _django_state.own_thread():  # it may wait for a query that hangs, so the call ends first
-            await attempt.run_async()
+            await (Surrounded(attempt) if self.config.middleware else attempt).run_async()
             await attempt.ambient.tear_down()
             if attempt.state is State.ABANDONED:
                 route.abandoned.discard(attempt)

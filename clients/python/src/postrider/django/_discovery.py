@@ -86,7 +86,7 @@ def of_module(module: ModuleType) -> Iterator[Entry]:
 
 
 def report_others(found: Iterable[Entry]) -> None:
-    """Warn of the handlers in other imported modules. Raise ValueError if a route would skip their messages."""
+    """Warn of the handlers in other imported modules. Raise ValueError if a route would lack one of its functions."""
     running = [given for _, given in found if isinstance(given, Handler)]
     names = {handler.name for handler in running}
     taken = set(map(_subscription, running))
@@ -95,9 +95,7 @@ def report_others(found: Iterable[Entry]) -> None:
             continue
         advice = "import it in the module `handlers` of an installed app"
         if handler.name in names:
-            raise ValueError(
-                f"{path} is part of the route {handler.name!r}, and its messages would be skipped: {advice}"
-            )
+            raise ValueError(f"{path} is part of the route {handler.name!r}, but would not run: {advice}")
         log.warning("the handler %s will not run in this worker: %s, or pass its dotted path", path, advice)
         taken.add(_subscription(handler))
 

@@ -61,7 +61,7 @@ def _import(path: str) -> tuple[ModuleType, list[Entry]]:
 
 
 def _with_same_names(module: ModuleType, entries: list[Entry]) -> list[Entry]:
-    """Add the other functions of each route. Without them, it would skip their messages for good."""
+    """Add the other functions of each route. Without them, their messages would wait, or be ignored."""
     names = {given.name for _, given in entries if isinstance(given, Handler)}
     if not names:
         return entries

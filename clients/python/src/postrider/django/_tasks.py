@@ -113,6 +113,12 @@ class TaskBackend(BaseTaskBackend):
         """Return the handler of each queue."""
         options: dict[str, Any] = {**_DEFAULT_OPTIONS, **self.options}
         options.pop("database", None)
+        if "give_up" in options:
+            raise self._misconfigured("OPTIONS: tasks cannot have give_up: receive the signal task_finished instead")
+        if "ignore" in options:
+            raise self._misconfigured(
+                "OPTIONS: tasks cannot have ignore, because a queue runs all its tasks: remove it"
+            )
         handlers: dict[str, Handler] = {}
         for queue in sorted(self.queues or [tasks.DEFAULT_TASK_QUEUE_NAME]):
             route = self._route(queue)

@@ -4,11 +4,13 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any
 
+from django.utils.module_loading import import_string
+
 from .. import _django_settings
 
 KEY = "WORKER"
 
-_TYPES: dict[str, Any] = {"shutdown_timeout": (timedelta, int, float), "settings": Mapping}
+_TYPES: dict[str, Any] = {"shutdown_timeout": (timedelta, int, float), "settings": Mapping, "middleware": (list, tuple)}
 
 
 def problem() -> str | None:
@@ -18,7 +20,9 @@ def problem() -> str | None:
         return f'POSTRIDER["{KEY}"] must be a dict.'
     for name, value in given.items():
         if name not in _TYPES or not isinstance(value, _TYPES[name]):
-            expected = "the keys are shutdown_timeout, a timedelta or seconds, and settings, a dict"
+            expected = (
+                "the keys are shutdown_timeout (a timedelta or seconds), settings (a dict) and middleware (a list)"
+            )
             return f'POSTRIDER["{KEY}"][{name!r}] is invalid: {expected}.'
     if "schema" in given.get("settings", {}):
         return f'POSTRIDER["{KEY}"] cannot have a schema, because producers would not use it: set POSTRIDER["SCHEMA"].'
@@ -31,4 +35,15 @@ def with_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
         raise ValueError(text)
     defaults = _django_settings.given().get(KEY, {})
     settings = {**defaults.get("settings", {}), **options.get("settings", {})}
-    return {**defaults, **options, "settings": settings}
+    merged = {**defaults, **options, "settings": settings}
+    if "middleware" in defaults and "middleware" not in options:
+        merged["middleware"] = [_imported(middleware) for middleware in defaults["middleware"]]
+    return merged
+
+
+def _imported(middleware: object) -> object:
+    """Settings name middleware by its dotted path, because they cannot import modules that use models."""
+    try:
+        return import_string(middleware) if isinstance(middleware, str) else middleware
+    except ImportError as error:
+        raise ImportError(f'POSTRIDER["{KEY}"]["middleware"]: cannot import {middleware!r}: {error}') from error
