@@ -23,6 +23,8 @@ export class Call {
   onAbandon?: (terminated: boolean) => void;
   /** Why the call was cancelled. */
   cancelled?: Error;
+  /** Whether the give-up function has been called. A call can also succeed because the inbox has its message. */
+  gaveUp = false;
   /** Runs until the inbox record is written, and again once the call is cancelled. */
   readonly deadline = new Deadline();
   /** The name of its inbox records, as the relay tells it. After a rename, it is not the handler's name. */

@@ -75,6 +75,24 @@ export function checkValues(owner: string, options: HandlerOptions): void {
   apply(backoffRules, options.backoff ?? {}, `${owner}: backoff.`);
 }
 
+export function checkIgnore(name: string, ignore: unknown): void {
+  if (!Array.isArray(ignore) || !ignore.every((type) => typeof type === 'string'))
+    refuse(`handler ${name}: ignore must be an array of event types, such as ['order.refunded'] or [refunds.type]`);
+  const pattern = ignore.find((type) => type !== '*' && type.includes('*'));
+  if (pattern)
+    refuse(`handler ${name}: ignore takes no pattern such as '${pattern}': list the types, or use '*' for all others`);
+}
+
+export function checkGiveUp(name: string, giveUp: unknown): void {
+  if (giveUp !== undefined && typeof giveUp !== 'function') refuse(`handler ${name}: giveUp must be a function`);
+}
+
+/** Behind a broker or a webhook, nothing tells the consumer that a message would fail. */
+export function refuseGiveUp(caller: string, options: object | undefined): void {
+  if ((options as { giveUp?: unknown } | undefined)?.giveUp !== undefined)
+    refuse(`${caller} has no option giveUp, because only a worker gives messages up: run the handler with work`);
+}
+
 export function checkNames(owner: string, options: object, known: string[]): void {
   for (const name of Object.keys(options)) {
     if (!known.includes(name)) refuse(`${owner} has no option ${name}; its options are ${known.join(', ')}`);

@@ -48,15 +48,25 @@ export interface Message {
 export interface Attempt {
   /** The number of this attempt, from 1. A snooze or an outage spends none. */
   attempt: number;
-  /** Whether an error now fails the message. */
+  /** Whether an error now fails the message, or gives it up. */
   lastAttempt: boolean;
   enqueuedAt: Date;
+}
+
+/** Why a message is given up. */
+export interface Failure {
+  /** The state that the message would get without a give-up function. */
+  state: 'failed' | 'expired';
+  /** The text of the last error, or that the message has expired. */
+  error: string;
 }
 
 /** A message on its way to a handler. */
 export interface Incoming {
   message: Message;
   attempt: Attempt;
+  /** If it is set, the message is alone in its call, and goes to the give-up function. */
+  failure?: Failure;
 }
 
 /** A message on its way to or from SQL. The payload is in base64, and the headers are JSON. */

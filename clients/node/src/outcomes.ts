@@ -54,6 +54,9 @@ export class UnavailableError extends Error {
   }
 }
 
+/** Returns what a handler's error means, unless the database is at fault. */
+export const resultOf = (error: unknown): Result => requestedBy(error) ?? { outcome: 'error', error: errorText(error) };
+
 /** Returns the outcome that the error asks for, if any. */
 export function requestedBy(error: unknown): Result | undefined {
   const result = (error as { [mark]?: Result } | undefined)?.[mark];

@@ -1,7 +1,8 @@
 // What `drain` remembers of messages that a handler has not finished, in place of the relay.
 
+import { includes } from './events.js';
 import { routeOf } from './handler-options.js';
-import type { Message } from './message.js';
+import type { Failure, Message } from './message.js';
 import type { Result } from './outcomes.js';
 import type { Runner } from './typed-handler.js';
 
@@ -15,6 +16,8 @@ interface History {
   spent: number;
   /** Infinity once the message has failed. */
   dueAt: number;
+  /** Once it is set, the message goes to the give-up function. */
+  failure?: Failure;
 }
 
 interface Route {
@@ -31,6 +34,8 @@ const positions = new Map<string, number>();
 
 /** The relay's defaults. */
 const defaults = { maxAttempts: 10, initialMs: 1000, factor: 2, maxMs: 300_000 };
+
+const expiry: Failure = { state: 'expired', error: 'the message expired before it was handled' };
 
 /** Serves one handler during one call of `drain`. */
 export class Retries {
@@ -59,8 +64,21 @@ export class Retries {
   }
 
   attemptOf(stored: Stored): { attempt: number; lastAttempt: boolean } {
-    const attempt = this.historyOf(stored).spent + 1;
-    return { attempt, lastAttempt: attempt >= (this.route.retry?.max_attempts ?? defaults.maxAttempts) };
+    const { spent, failure } = this.historyOf(stored);
+    const maxAttempts = this.route.retry?.max_attempts ?? defaults.maxAttempts;
+    return { attempt: spent + 1, lastAttempt: failure !== undefined || spent + 1 >= maxAttempts };
+  }
+
+  failureOf(stored: Stored): Failure | undefined {
+    return this.historyOf(stored).failure;
+  }
+
+  /** Gives an expired message up, and ends its wait for a retry. Returns false if it has no give-up function. */
+  expire(stored: Stored): boolean {
+    if (!includes(this.runner.givesUp, stored.message)) return false;
+    const { spent, dueAt, failure } = this.historyOf(stored);
+    if (!failure && dueAt !== Infinity) histories.set(this.keyOf(stored), { spent, dueAt: -Infinity, failure: expiry });
+    return true;
   }
 
   snooze(stored: Stored, until: number): void {
@@ -69,12 +87,18 @@ export class Retries {
   }
 
   /** Spends an attempt. Returns false if the message has failed. Without `now`, the next one is due at once. */
-  spend(stored: Stored, outcome: Result['outcome'], now?: Date): boolean {
+  spend(stored: Stored, { outcome, error = '' }: Result, now?: Date): boolean {
     const { attempt, lastAttempt } = this.attemptOf(stored);
-    const failed = lastAttempt || outcome === 'permanent';
-    const retryAt = now ? now.getTime() + this.backoffMs(attempt) : -Infinity;
-    histories.set(this.keyOf(stored), { spent: attempt, dueAt: failed ? Infinity : retryAt });
-    return !failed;
+    const history: History = { spent: attempt, dueAt: -Infinity };
+    if (!lastAttempt && outcome !== 'permanent') {
+      if (now) history.dueAt = now.getTime() + this.backoffMs(attempt);
+    } else if (!this.failureOf(stored) && includes(this.runner.givesUp, stored.message)) {
+      history.failure = { state: 'failed', error };
+    } else {
+      history.dueAt = Infinity;
+    }
+    histories.set(this.keyOf(stored), history);
+    return history.dueAt !== Infinity;
   }
 
   private block({ message: { key } }: Stored): void {

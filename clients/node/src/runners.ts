@@ -1,8 +1,9 @@
 // Checks the handlers that `work` and `drain` get, and gives both forms one shape.
 
 import { has, type Options } from './drivers.js';
-import type { HandlerOptions } from './handler-options.js';
-import { type Attempt, column, type Incoming, type Message, refuse } from './message.js';
+import { everyEvent } from './events.js';
+import { checkGiveUp, type HandlerOptions } from './handler-options.js';
+import { type Attempt, column, type Failure, type Incoming, type Message, refuse } from './message.js';
 import { type Handler, type Part, partOf, type Runner, TypedRunner } from './typed-handler.js';
 
 /** A handler that gets the bytes of any topics. */
@@ -12,8 +13,12 @@ export interface Subscription<Tx> extends Options {
   /** Topics, or patterns such as "orders.*". */
   topics: readonly string[];
   /** Makes its changes with `tx`. Once `signal` is aborted they cannot commit, so it should return. */
-  handler: (tx: Tx, message: Message, context: { signal: AbortSignal } & Attempt) => PromiseLike<unknown>;
+  handler: (tx: Tx, message: Message, context: Context) => PromiseLike<unknown>;
+  /** Runs in place of `handler` when a message would fail or expire. If it returns, the message is done. */
+  giveUp?: (tx: Tx, message: Message & { failure: Failure }, context: Context) => PromiseLike<unknown>;
 }
+
+type Context = { signal: AbortSignal } & Attempt;
 
 export type AnyHandler<Tx> = Handler<Tx> | (Subscription<Tx> & HandlerOptions);
 
@@ -45,6 +50,7 @@ function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {
     refuse('topics must be an array of topics, such as ["orders"]');
   }
   if (!has(s.handler)) refuse('handler must be a function, such as async (tx, message) => { … }');
+  checkGiveUp(s.name, s.giveUp);
   return {
     name: s.name,
     kind: 'handle',
@@ -52,16 +58,19 @@ function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {
     topics: s.topics,
     schema: s.schema,
     options: s,
-    skips: () => false,
-    run(tx, batch, source) {
-      // The attempt is not in the message, because programs pass that on to `enqueue`.
-      const { message, attempt } = batch[0] as Incoming;
-      return s.handler(tx, message, {
+    givesUp: s.giveUp ? [everyEvent] : [],
+    run(tx, batch, call) {
+      // Programs pass the message on to `enqueue`. So the attempt is not in it, and the failure is not enumerable.
+      const { message, attempt, failure } = batch[0] as Incoming;
+      const context = {
         ...attempt,
         get signal(): AbortSignal {
-          return source.signal;
+          return call.signal;
         },
-      });
+      };
+      if (!failure || !s.giveUp) return s.handler(tx, message, context);
+      call.gaveUp = true;
+      return s.giveUp(tx, Object.defineProperty({ ...message, failure }, 'failure', { enumerable: false }), context);
     },
   };
 }

@@ -2,9 +2,8 @@
 
 import type { Call } from './call.js';
 import type { Delivered } from './delivery.js';
-import { errorText } from './errors.js';
 import type { Incoming } from './message.js';
-import { requestedBy } from './outcomes.js';
+import { resultOf } from './outcomes.js';
 import type { Runner } from './typed-handler.js';
 
 export class SideEffects {
@@ -35,7 +34,7 @@ export class SideEffects {
       await this.runner.run(undefined, [incoming], call);
       return { outcome: 'ok' };
     } catch (cause) {
-      return { ...(requestedBy(cause) ?? { outcome: 'error', error: errorText(cause) }), cause };
+      return { ...resultOf(cause), cause };
     }
   }
 }

@@ -3,10 +3,11 @@
 import { Call } from './call.js';
 import { withConstraintCheck } from './constraints.js';
 import type { Options, Transaction } from './drivers.js';
+import { ignores, noFunction, takes } from './events.js';
 import { checkNames } from './handler-options.js';
 import { onceEach, promised } from './inbox.js';
-import { type Incoming, refuse } from './message.js';
-import { requestedBy } from './outcomes.js';
+import { type Failure, type Incoming, refuse } from './message.js';
+import { requestedBy, resultOf } from './outcomes.js';
 import { Reader } from './reader.js';
 import { Retries, type Stored } from './retries.js';
 import { type AnyHandler, runnersOf, sameName } from './runners.js';
@@ -23,7 +24,7 @@ interface DrainOptions extends Options {
    * It is also the `enqueuedAt` of the messages that handlers enqueue.
    */
   now?: Date;
-  /** Retries without backoff, and rethrows only the error with which a message fails. */
+  /** Retries without backoff, and rethrows only the error with which a message fails. One that is given up does not fail. */
   retry?: boolean;
 }
 
@@ -43,7 +44,8 @@ const defaultTimeoutSeconds = 600;
  * in turn. Returns the number of messages that they have handled. A handler's error undoes that call, and is rethrown.
  * So does its violation of a deferred constraint, unless the test had already violated that one.
  *
- * After a snooze or an error, a message and its key wait for a call with a later `now`.
+ * After a snooze or an error, a message and its key wait for a call with a later `now`. After the last error, the next
+ * call runs the give-up function. Messages that are given up count as handled, and ignored ones do not.
  *
  * `drain` sees a handler's own options, and not the defaults of `work`. `timeoutSeconds` runs in real time: it fires
  * `signal`, and `drain` waits for the handler to return. The attempt then fails, unless a handler without a
@@ -119,18 +121,34 @@ class TestRoute {
   }
 
   async runDue(): Promise<void> {
-    const stored = await this.reader.read();
-    const own = stored.filter(({ message }) => this.runner.topics.some((pattern) => matches(pattern, message.topic)));
-    const size = this.runner.batchSize ?? 1;
+    const { runner, retries } = this;
+    const size = runner.batchSize ?? 1;
     const batch: Stored[] = [];
-    for (const next of this.retries.inOrder(due(own, this.options.now ?? new Date()))) {
+    for (const next of retries.inOrder(this.due(await this.reader.read()))) {
       if (!this.isReady(next)) continue;
-      // What an earlier call has handled must not take a place in a batch.
-      if (size > 1 && (await this.reader.isRecorded(this.runner.name, next.message.id))) this.seen.add(next.message.id);
-      else batch.push(next);
-      if (batch.length === size) await this.runBatch(batch.splice(0));
+      const isTaken = takes(runner.events, next.message);
+      // What an earlier call has handled must not take a place in a batch, or fail for lack of a function.
+      if ((size > 1 || !isTaken) && (await this.reader.isRecorded(runner.name, next.message.id))) {
+        this.seen.add(next.message.id);
+      } else if (isTaken && !retries.failureOf(next)) {
+        if (batch.push(next) === size) await this.runBatch(batch.splice(0));
+      } else {
+        await this.runBatch(batch.splice(0));
+        if (this.isReady(next)) await this.runAlone(next);
+      }
     }
-    if (batch.length > 0) await this.runBatch(batch);
+    await this.runBatch(batch);
+  }
+
+  /** Scheduled messages come last, in the order of their times. */
+  private due(all: Stored[]): Stored[] {
+    const { topics, events } = this.runner;
+    const now = this.options.now ?? new Date();
+    return all
+      .filter(({ message: m }) => topics.some((pattern) => matches(pattern, m.topic)) && !ignores(events, m))
+      .filter(({ message: m }) => (m.notBefore ?? now) <= now)
+      .filter((stored) => (stored.message.expires ?? Infinity) > now || this.retries.expire(stored))
+      .sort((a, b) => Number(a.message.notBefore ?? 0) - Number(b.message.notBefore ?? 0));
   }
 
   private isReady(stored: Stored): boolean {
@@ -139,6 +157,7 @@ class TestRoute {
 
   /** As in the relay, only the error of a single message counts. */
   private async runBatch(batch: Stored[]): Promise<void> {
+    if (batch.length === 0) return;
     if (batch.length === 1) return this.runAlone(batch[0] as Stored);
     try {
       await this.run(batch);
@@ -151,15 +170,19 @@ class TestRoute {
 
   private async runAlone(stored: Stored): Promise<void> {
     const { retry } = this.options;
+    const failure = this.retries.failureOf(stored);
     try {
+      if (!takes(this.runner.events, stored.message)) throw noFunction(stored.message);
       await this.run([stored]);
     } catch (error) {
-      const { outcome, delay_ms: delayMs = 0 } = requestedBy(error) ?? { outcome: 'error' };
+      const result = resultOf(error);
+      const { outcome, delay_ms: delayMs = 0 } = result;
       if (outcome === 'unavailable') throw error;
       const now = this.options.now ?? new Date();
       if (outcome === 'snooze') return this.retries.snooze(stored, now.getTime() + delayMs);
-      const willRetry = this.retries.spend(stored, outcome, retry ? undefined : now);
-      if (!willRetry || !retry) throw error;
+      const willRetry = this.retries.spend(stored, result, retry ? undefined : now);
+      if (!retry) throw error;
+      if (!willRetry) throw failure ? afterGivingUp(failure, error) : error;
       await this.runAlone(stored);
     }
   }
@@ -174,7 +197,7 @@ class TestRoute {
       return inTraceOfBatch(incoming, () => withConstraintCheck(tx, runner.name, run));
     };
     const fresh = await onceEach(tx, runner.name, ids, handle, { schema });
-    this.handled += fresh.filter((id) => !runner.skips(storedOf(id).message)).length;
+    this.handled += fresh.length;
     for (const id of ids) this.seen.add(id);
   }
 
@@ -198,15 +221,17 @@ class TestRoute {
     delete message.expires;
     const { attempt, lastAttempt } = this.retries.attemptOf(stored);
     // The error of a batch fails no message.
-    return { message, attempt: { attempt, lastAttempt: lastAttempt && isAlone, enqueuedAt: stored.enqueuedAt } };
+    const ofAttempt = { attempt, lastAttempt: lastAttempt && isAlone, enqueuedAt: stored.enqueuedAt };
+    return { message, attempt: ofAttempt, failure: this.retries.failureOf(stored) };
   }
 }
 
-/** Scheduled messages come last, in the order of their times. */
-function due(messages: Stored[], now: Date): Stored[] {
-  return messages
-    .filter(({ message: m }) => (m.notBefore ?? now) <= now && !(m.expires && m.expires <= now))
-    .sort((a, b) => Number(a.message.notBefore ?? 0) - Number(b.message.notBefore ?? 0));
+/** Has both errors, as the relay stores them. */
+function afterGivingUp(first: Failure, cause: unknown): unknown {
+  const { error } = resultOf(cause);
+  return error === first.error
+    ? cause
+    : new Error(`${first.error}; then its give-up function failed: ${error}`, { cause });
 }
 
 function matches(pattern: string, topic: string): boolean {

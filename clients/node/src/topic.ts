@@ -1,12 +1,20 @@
 // Typed topics: what the application declares, enqueues and handles.
 
 import { has, type Options, type Transaction } from './drivers.js';
-import { checkHandlerOptions, type HandlerOptions } from './handler-options.js';
+import { checkGiveUp, checkHandlerOptions, checkIgnore, type HandlerOptions } from './handler-options.js';
 import { column, type Key, type NewMessage, refuse } from './message.js';
 import { write } from './outbox.js';
 import { Codec, isSchema, type Parsed, type StandardSchema } from './payload.js';
 import { deleteTimer, type NewTimer, writeTimer } from './schedule.js';
-import { type Handler, handlerOf, type Kind, type Part, type Received, subjectOf } from './typed-handler.js';
+import {
+  type GivenUp,
+  type Handler,
+  handlerOf,
+  type Kind,
+  type Part,
+  type Received,
+  subjectOf,
+} from './typed-handler.js';
 import { tracked } from './unfinished.js';
 
 // Without pg's types this is `any`. The directive is a doc comment, so that it reaches the declarations.
@@ -23,7 +31,22 @@ type EnqueueOptions = Pick<NewMessage, 'headers' | 'notBefore' | 'expires' | 'id
 
 type ScheduleOptions = EnqueueOptions & Pick<NewTimer, 'notBefore' | 'latest'>;
 
-interface BatchOptions extends HandlerOptions {
+interface TypedOptions<GiveUp> extends HandlerOptions {
+  /**
+   * Types of this topic that the handler does not need: '' is messages without a type, and '*' is all other types.
+   * A message that has no function and is not ignored waits, with its key, and later fails.
+   */
+  ignore?: readonly string[];
+  /**
+   * Runs in place of the handler when a message of this topic and type would fail or expire. Only one of the two commits.
+   * If it returns, the message is done and its key goes on. If it throws, the message fails.
+   */
+  giveUp?: GiveUp;
+}
+
+type GiveUpInTx<Tx, Data> = (tx: Tx, message: GivenUp<Data>) => PromiseLike<unknown>;
+
+interface BatchOptions<GiveUp> extends TypedOptions<GiveUp> {
   /** The most messages in one call, up to 1000. The default is 100. No message waits for a batch to fill. */
   batchSize?: number;
 }
@@ -58,19 +81,19 @@ export interface Topic<Input, Data = Parsed<Input>> {
   handle<Tx extends Transaction = PgClient>(
     name: string,
     handler: (tx: Tx, message: Received<Data>) => PromiseLike<unknown>,
-    options?: HandlerOptions,
+    options?: TypedOptions<GiveUpInTx<Tx, Data>>,
   ): Handler<Tx>;
-  /** Like `handle`, for many messages in one transaction. A batch that fails is split, and runs again. */
+  /** Like `handle`, for many messages in one transaction. A batch that fails is split, and runs again. `giveUp` gets one message. */
   handleBatch<Tx extends Transaction = PgClient>(
     name: string,
     handler: (tx: Tx, messages: Received<Data>[]) => PromiseLike<unknown>,
-    options?: BatchOptions,
+    options?: BatchOptions<GiveUpInTx<Tx, Data>>,
   ): Handler<Tx>;
   /** Returns a handler without a transaction, for mail or HTTP. It runs at least once for each message. */
   handleWithoutTx(
     name: string,
     handler: (message: Received<Data>) => unknown,
-    options?: HandlerOptions,
+    options?: TypedOptions<(message: GivenUp<Data>) => unknown>,
   ): Handler<unknown>;
 }
 
@@ -99,7 +122,7 @@ export function topic(name: string, second?: StandardSchema | TopicOptions, thir
     refuse(`topic ${name} has no option ${option}; its options are type and schema`);
   if (schema !== undefined && typeof schema !== 'string')
     refuse(`topic ${name}: the option schema names the database's schema; pass a validator as the second argument`);
-  return declare({ name, schema, types: new Set() }, type, validator);
+  return declare({ name, schema }, type, validator);
 }
 
 // By name, because a test runner such as Jest has an Object of its own.
@@ -109,20 +132,23 @@ const refuseSchema = (name: string): never =>
   refuse(`topic ${name}: the schema must implement Standard Schema, as those of zod 3.24 and later do`);
 
 function declare(family: Part['topic'], type: string, validator?: StandardSchema): Topic<unknown> {
-  const { name, schema, types } = family;
+  const { name, schema } = family;
   const subject = subjectOf(name, column(type, `a type of topic ${name}`));
-  types.add(type); // a hot reload declares it again, perhaps with another schema
   const codec = new Codec(subject, validator);
 
-  function handler(kind: Kind, route: string, run: unknown, options: BatchOptions = {}): Handler<unknown> {
+  function handler(kind: Kind, route: string, run: unknown, given: BatchOptions<unknown> = {}): Handler<unknown> {
     if (typeof route !== 'string' || !route) refuse(`${subject}: a handler needs a name first, such as "billing"`);
     if (!has(run)) refuse(`handler ${route} needs a function after its name`);
-    if (kind === 'handleWithoutTx' && (run as Part['run']).length > 1)
+    checkHandlerOptions(route, given, ['ignore', 'giveUp', ...(kind === 'handleBatch' ? ['batchSize'] : [])]);
+    const { ignore = [], giveUp, ...options } = given;
+    checkIgnore(route, ignore);
+    checkGiveUp(route, giveUp);
+    const functions = { run, giveUp } as Pick<Part, 'run' | 'giveUp'>;
+    if (kind === 'handleWithoutTx' && Math.max(functions.run.length, functions.giveUp?.length ?? 0) > 1)
       refuse(
         `handler ${route} has no transaction, so it gets only the message: write (message) => …, or use handle for a tx`,
       );
-    checkHandlerOptions(route, options, kind === 'handleBatch' ? ['batchSize'] : []);
-    return handlerOf(route, { kind, topic: family, type, codec, options, run: run as Part['run'] });
+    return handlerOf(route, { kind, topic: family, type, codec, options, ignore, ...functions });
   }
 
   async function enqueue(tx: Transaction, key: Key, data: unknown, options: EnqueueOptions = {}): Promise<string> {
@@ -181,7 +207,7 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
       const given = message.type ?? '';
       if (given === type) return codec.decode(message.payload);
       throw new Error(
-        `postrider: ${subject} cannot decode a message of type "${given}": choose the event by message.type, and declare new types with event()`,
+        `postrider: ${subject} cannot decode a message of type "${given}": choose the event by message.type`,
       );
     },
     handle: (route, run, options) => handler('handle', route, run, options),

@@ -1,9 +1,11 @@
 // The handlers of typed topics, and how those with the same name become one route.
 
 import { isDeepStrictEqual } from 'node:util';
+import type { Call } from './call.js';
+import type { Event, Events } from './events.js';
 import type { HandlerOptions } from './handler-options.js';
 import { promised } from './inbox.js';
-import { type Attempt, type Incoming, type Message, refuse } from './message.js';
+import { type Attempt, type Failure, type Incoming, type Message, refuse } from './message.js';
 import type { Codec } from './payload.js';
 
 /** A message as a handler gets it. */
@@ -14,6 +16,13 @@ export interface Received<Data> extends Attempt, Pick<Message, 'id' | 'topic' | 
    * successful if it returns.
    */
   signal: AbortSignal;
+  /** Only a give-up function gets it. */
+  failure?: Failure;
+}
+
+/** A message as a give-up function gets it. */
+export interface GivenUp<Data> extends Received<Data> {
+  failure: Failure;
 }
 
 /** A handler of a topic, for `work` and `drain`. It needs a transaction of type `Tx`. */
@@ -28,13 +37,19 @@ export type Kind = 'handle' | 'handleBatch' | 'handleWithoutTx';
 /** One function, for one event type. */
 export interface Part {
   kind: Kind;
-  /** All events of a topic share it. */
-  topic: { name: string; schema?: string; types: Set<string> };
+  topic: { name: string; schema?: string };
   type: string;
   codec: Codec;
+  /** Those of the whole name. */
   options: HandlerOptions & { batchSize?: number };
+  /** Other types of this topic. */
+  ignore: readonly string[];
   run(...args: unknown[]): PromiseLike<unknown>;
+  giveUp?: Part['run'];
 }
+
+/** What a runner uses of its call. `signal` is read only on demand. */
+export type RunningCall = Pick<Call, 'signal' | 'gaveUp'>;
 
 /** The handler of a route, in whichever form the application gave it. */
 export interface Runner {
@@ -47,10 +62,12 @@ export interface Runner {
   options: HandlerOptions;
   /** Only a batch handler has it. */
   batchSize?: number;
-  /** Whether the message has a declared type that the handler does not take. */
-  skips(message: Message): boolean;
-  /** Gets one message, unless it is a batch handler. `signal` is read only on demand. */
-  run(tx: unknown, batch: readonly Incoming[], source: { readonly signal: AbortSignal }): PromiseLike<unknown>;
+  /** Without it, the handler takes all messages. */
+  events?: Events;
+  /** The events that have a give-up function. */
+  givesUp: Event[];
+  /** Gets one message, unless it is a batch handler. Gets only events that it takes. */
+  run(tx: unknown, batch: readonly Incoming[], call: RunningCall): PromiseLike<unknown>;
 }
 
 // Not instanceof, because an application can load this package twice: imported and required.
@@ -66,6 +83,8 @@ export const subjectOf = (name: string, type: string): string =>
 
 const defaultBatchSize = 100;
 
+const eventOf = ({ topic, type }: Part): Event => ({ topic: topic.name, type });
+
 /** The parts with one name. */
 export class TypedRunner implements Runner {
   readonly typed = true;
@@ -74,6 +93,8 @@ export class TypedRunner implements Runner {
   readonly schema?: string;
   readonly options: Part['options'];
   readonly batchSize?: number;
+  readonly events: Events;
+  readonly givesUp: Event[];
 
   constructor(
     readonly name: string,
@@ -95,29 +116,27 @@ export class TypedRunner implements Runner {
     this.schema = first.topic.schema;
     this.options = mergedOptions(name, parts);
     if (this.kind === 'handleBatch') this.batchSize = this.options.batchSize ?? defaultBatchSize;
+    const ignored = parts.flatMap(({ topic, ignore }) => ignore.map((type) => ({ topic: topic.name, type })));
+    this.events = { taken: parts.map(eventOf), ignored };
+    this.givesUp = parts.filter((part) => part.giveUp).map(eventOf);
   }
 
-  skips({ topic, type }: Message): boolean {
-    const isDeclared = this.parts.some((part) => part.topic.name === topic && part.topic.types.has(type));
-    return isDeclared && !this.partFor(topic, type);
-  }
-
-  async run(tx: unknown, batch: readonly Incoming[], source: { readonly signal: AbortSignal }): Promise<void> {
-    for (const { part, messages } of await this.decode(batch, source)) {
-      const { run } = part;
+  async run(tx: unknown, batch: readonly Incoming[], call: RunningCall): Promise<void> {
+    for (const { part, messages } of await this.decode(batch, call)) {
+      const isGivenUp = messages[0]?.failure !== undefined;
+      const run = isGivenUp ? (part.giveUp as Part['run']) : part.run;
+      call.gaveUp = isGivenUp;
       if (this.kind === 'handleWithoutTx') await run(messages[0]);
-      else await promised(run(tx, this.kind === 'handleBatch' ? messages : messages[0]));
+      else await promised(run(tx, this.kind === 'handleBatch' && !isGivenUp ? messages : messages[0]));
     }
   }
 
   /** Returns the runs of consecutive messages that have the same function. */
-  private async decode(batch: readonly Incoming[], source: { readonly signal: AbortSignal }): Promise<Run[]> {
+  private async decode(batch: readonly Incoming[], call: RunningCall): Promise<Run[]> {
     const runs: Run[] = [];
-    for (const { message, attempt } of batch) {
+    for (const { message, attempt, failure } of batch) {
       const { id, topic, key, type, headers, payload } = message;
-      const part = this.partFor(topic, type);
-      if (!part && this.skips(message)) continue;
-      if (!part) throw undeclared(topic, type);
+      const part = this.partFor(topic, type) as Part;
       const received = {
         data: await part.codec.decode(payload),
         id,
@@ -126,8 +145,9 @@ export class TypedRunner implements Runner {
         type,
         headers,
         ...attempt,
+        ...(failure && { failure }),
         get signal(): AbortSignal {
-          return source.signal;
+          return call.signal;
         },
       };
       const last = runs.at(-1);
@@ -145,15 +165,6 @@ export class TypedRunner implements Runner {
 interface Run {
   part: Part;
   messages: Received<unknown>[];
-}
-
-const capturedTypes = ['created', 'updated', 'snapshot', 'deleted'];
-
-function undeclared(topic: string, type: string): Error {
-  const what = type ? `the type "${type}"` : 'messages without a type';
-  const how = type ? `declare it with event("${type}")` : 'give the message a type, or declare the topic without one';
-  const hint = capturedTypes.includes(type) ? `. For a captured table, declare ${capturedTypes.join(', ')}` : '';
-  return new Error(`postrider: topic ${topic} does not declare ${what}: ${how}, deploy, and retry the message${hint}`);
 }
 
 function mergedOptions(name: string, parts: Part[]): Part['options'] {

@@ -4,6 +4,7 @@ import { constants } from 'node:os';
 import type { HandlerStart } from './child.js';
 import { databaseUrlOf } from './database-url.js';
 import { has, type Options } from './drivers.js';
+import { ignoreOption } from './events.js';
 import {
   checkHandlerOptions,
   checkNames,
@@ -77,7 +78,7 @@ export type CallOptions = WorkerSettings & { databaseUrl: string | undefined; ha
 /** Any form of the options. */
 export type AnyOptions = WorkerSettings & Partial<OwnTransactions<unknown> & Several<unknown> & Subscription<unknown>>;
 
-const ofSubscription = ['name', 'topics', 'handler'];
+const ofSubscription = ['name', 'topics', 'handler', 'giveUp'];
 
 const known = [
   ...ofSubscription,
@@ -148,6 +149,7 @@ function listedRunners(o: AnyOptions): Runner[] {
     refuse('handlers must be an array, such as [orders.handle("billing", bill)]');
   if ((o.name ?? o.topics ?? o.handler) !== undefined)
     refuse('name, topics and handler cannot stand beside handlers: move them into that array');
+  if (o.giveUp !== undefined) refuse('giveUp cannot stand beside handlers: give it to each handler that needs it');
   const runners = runnersOf(o.handlers);
   const names = new Set<string>();
   for (const { name, options, typed } of runners) {
@@ -172,7 +174,7 @@ function commonSchema(o: AnyOptions, runners: Runner[]): string | undefined {
 }
 
 function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler {
-  const { name, topics, options, kind, batchSize } = runner;
+  const { name, topics, options, kind, batchSize, events, givesUp } = runner;
   const timeoutSeconds = options.timeoutSeconds ?? defaults.timeoutSeconds;
   const start = {
     name,
@@ -181,6 +183,8 @@ function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler 
     route: routeOf(options, routeOf(defaults)),
     batch_size: batchSize,
     transaction: kind === 'handleWithoutTx' ? false : undefined,
+    events,
+    give_up: givesUp.length > 0 ? givesUp : undefined,
   };
   return { runner, start };
 }
@@ -194,6 +198,7 @@ export function sharedStart(
     database_url: databaseUrl,
     drain_ms: milliseconds(o.drainSeconds),
     timeout_option: 'timeoutSeconds (Infinity means no limit)',
+    ignore_option: ignoreOption,
     settings: { ...o.settings, schema: schema || undefined },
   };
 }
