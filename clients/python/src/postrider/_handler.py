@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
-from functools import update_wrapper
+from functools import partial, update_wrapper
 from typing import Any, Generic, Literal, ParamSpec, TypedDict, TypeVar
 
 from . import _seconds
@@ -140,9 +140,11 @@ def is_async_function(function: Callable[..., object]) -> bool | None:
     """Return None if only a call can tell, as for a lambda, which may return a coroutine."""
     if inspect.iscoroutinefunction(function):
         return True
+    if isinstance(function, partial):
+        return is_async_function(function.func)
     inner = inspect.unwrap(function)
-    is_sync = inspect.isroutine(inner) and not inspect.iscoroutinefunction(inner) and inner.__name__ != "<lambda>"
-    return False if is_sync else None
+    is_named = inspect.isroutine(inner) and getattr(inner, "__name__", "<lambda>") != "<lambda>"
+    return False if is_named and not inspect.iscoroutinefunction(inner) else None
 
 
 def _checked_options(kind: Kind, name: str, options: Mapping[str, Any]) -> dict[str, Any]:
