@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -28,10 +29,12 @@ type Received[T any] struct {
 	// With Handler.From, this field and the following ones are zero, because the broker counts
 	// deliveries.
 	Attempt int
-	// LastAttempt means that an error fails the message instead of causing a retry.
+	// LastAttempt means that an error causes no retry: the message fails, or is given up.
 	LastAttempt bool
 	// EnqueuedAt is the time of enqueueing, by the database's clock.
 	EnqueuedAt time.Time
+	// Failure says why the message is given up. It is nil except in a function of [Topic.GiveUp].
+	Failure *Failure
 }
 
 // Handler is a named consumer of a topic, to be run by [Work]. Create one with [Topic.Handle],
@@ -160,6 +163,18 @@ func (h Handler) From(consumer inbox.Consumer) Handler {
 	return Handler{typed.Seal(d)}
 }
 
+// Ignoring returns a Handler that ignores these event types of its topic, unless its name has a function for them. "*" stands
+// for all other types, and "" for messages without a type. An ignored message counts as sent. The inbox does not record it,
+// so a replay reaches a function that is added later.
+//
+// A message of any other type waits for a worker with a function, and so does its key. After an hour it begins to spend
+// its attempts.
+func (h Handler) Ignoring(eventTypes ...string) Handler {
+	d, _ := typed.Open(h)
+	d.Ignored = slices.Concat(d.Ignored, eventTypes)
+	return Handler{typed.Seal(d)}
+}
+
 func (t *Topic[T]) define(kind typed.Kind, name string, options []HandlerOptions) typed.Definition {
 	d := typed.Definition{Kind: kind, Name: name, Topic: t.shared, Type: t.event.Type}
 	for _, o := range options {
@@ -203,6 +218,9 @@ func (t *Topic[T]) decoding(handle func(context.Context, any, []Received[T]) err
 				Attempt:     d.Attempt.Number,
 				LastAttempt: d.Attempt.Last,
 				EnqueuedAt:  d.Attempt.EnqueuedAt,
+			}
+			if failure := d.Attempt.Failure; failure != nil {
+				received[i].Failure = &Failure{State: failure.State, Error: failure.Error}
 			}
 		}
 		return handle(ctx, tx, received)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/typed"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -23,7 +24,7 @@ import (
 // the declaration logs a warning. A Topic is safe for concurrent use.
 type Topic[T any] struct {
 	shared  *typed.Topic
-	event   typed.Event
+	event   contract.Event
 	headers func(ctx context.Context, headers map[string]string)
 }
 
@@ -55,22 +56,16 @@ func NewTopic[T any](name string, options ...TopicOptions) *Topic[T] {
 //
 //	var Refunds = postrider.NewEvent[Refund](Orders, "order.refunded")
 //
-// A handler skips the declared types that it does not handle. A message of an undeclared type is
-// retried, and finally fails. So declare all events before calling Work. In one worker, topics with the
-// same name share their events. NewEvent panics if the declaration is invalid, or the topic has this
-// type already with another T.
+// Each handler of the topic needs a function for the type, or must ignore it with [Handler.Ignoring].
+// NewEvent panics if the declaration is invalid.
 func NewEvent[T, Other any](topic *Topic[Other], eventType string) *Topic[T] {
 	return declare[T](topic.shared, eventType, topic.headers)
 }
 
 func declare[T any](shared *typed.Topic, eventType string, headers func(context.Context, map[string]string)) *Topic[T] {
-	event := typed.Event{Topic: shared.Name, Type: eventType}
+	event := contract.Event{Topic: shared.Name, Type: eventType}
 	sample := outbox.Message{Topic: event.Topic, Type: event.Type}
-	err := errors.Join(sample.Validate(), typed.CheckPayloadType[T]())
-	if err == nil && !shared.Declare(eventType, reflect.TypeFor[T]()) {
-		err = errors.New("it is declared twice, with different payloads: give each event its own type")
-	}
-	if err != nil {
+	if err := errors.Join(sample.Validate(), typed.CheckPayloadType[T]()); err != nil {
 		panic(fmt.Errorf("postrider: %s: %w", event, err))
 	}
 	if typed.IgnoresValidate[T]() {
@@ -155,7 +150,7 @@ func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox
 // Decode validates a message and returns its payload, for use in a handler of package inbox. It ignores
 // unknown fields, and rejects a message of another topic or type.
 func (t *Topic[T]) Decode(m outbox.Message) (T, error) {
-	if event := typed.EventOf(m); event != t.event {
+	if event := contract.EventOf(&m); event != t.event {
 		var zero T
 		return zero, t.wrap(fmt.Errorf("cannot decode a message of %s: choose the event by the message's Topic and Type", event))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -45,7 +46,14 @@ type Options struct {
 	// Middleware wraps the handling of each message, the first one outermost. An example is
 	// tracing.Process. It does not apply to Publish, to Route, or to batches from the outbox.
 	Middleware []inbox.Middleware
+	// BatchMiddleware wraps the handling of each batch from the outbox, the first one outermost.
+	BatchMiddleware []BatchMiddleware
 }
+
+// BatchMiddleware runs around a batch, for example to report its errors. It must call next, which runs the handler and commits
+// its transaction, and must not change msgs. It can replace an error, but only next decides whether the batch has succeeded.
+// A panic of the handler arrives as an [*inbox.PanicError].
+type BatchMiddleware = func(ctx context.Context, msgs []outbox.Message, next func(context.Context) error) error
 
 func (o Options) check() error {
 	return errors.Join(
@@ -99,7 +107,8 @@ func NewWorker(pool *pgxpool.Pool, options Options, handlers ...Handler) (*Worke
 		definitions[i], _ = typed.Open(h)
 	}
 	options.Logger = cmp.Or(options.Logger, slog.Default())
-	plan, planErr := typed.NewPlan(typed.Settings{DB: pool, Logger: options.Logger, Middleware: options.Middleware}, definitions)
+	settings := typed.Settings{DB: pool, Logger: options.Logger, Middleware: options.Middleware, BatchMiddleware: options.BatchMiddleware}
+	plan, planErr := typed.NewPlan(settings, definitions)
 	if err := errors.Join(options.check(), planErr); err != nil {
 		return nil, fmt.Errorf("postrider: %w", err)
 	}

@@ -94,13 +94,14 @@ type Inbox[Tx any] struct {
 	store   Store[Tx]
 	name    string
 	options Options
+	giveUp  func(ctx context.Context, tx Tx, m outbox.Message) error // may be nil
 }
 
 // New returns the Inbox of the consumer with this name, such as "billing". All processes that
 // consume from the same queue must use the same name and the same store. Consumers with
 // different effects need different names.
 func New[Tx any](store Store[Tx], name string, o Options) *Inbox[Tx] {
-	return &Inbox[Tx]{store, name, o}
+	return &Inbox[Tx]{store: store, name: name, options: o}
 }
 
 // Handler returns a Handler that runs effect once for each message; see Once.

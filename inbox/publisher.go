@@ -60,6 +60,10 @@ func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.M
 		inbox:  contract.Inbox{Name: i.name, Store: i.store},
 		logger: i.options.Logger,
 	}
+	if i.giveUp != nil {
+		handler.effect = i.orGiveUp(effect)
+		p.inbox.GivesUp = func(contract.Event) bool { return true }
+	}
 	p.handle = Recover(Chain(p.withDefaultTimeout(handler.handle), around...))
 	p.inbox.Attach = p.attach
 	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) {
@@ -255,17 +259,23 @@ func asConsumed(m outbox.Message) outbox.Message {
 type Attempt struct {
 	// Number starts at 1. Snoozes and outages do not increase it.
 	Number int
-	// Last means that an error fails the message instead of causing a retry.
+	// Last means that an error causes no retry: the message fails, or is given up.
 	Last bool
 	// EnqueuedAt is the time of enqueueing, by the database's clock.
 	EnqueuedAt time.Time
+	// Failure is nil unless the attempt is that of the give-up function; see [Inbox.GiveUp].
+	Failure *Failure
 }
 
 // AttemptOf returns the Attempt from the context of a handler of Inbox.Publisher. Behind a broker, which
 // counts deliveries itself, it returns the zero value.
 func AttemptOf(ctx context.Context) Attempt {
-	attempt := contract.AttemptOf(ctx, 0)
-	return Attempt{Number: attempt.Number, Last: attempt.Last, EnqueuedAt: attempt.EnqueuedAt}
+	told := contract.AttemptOf(ctx, 0)
+	attempt := Attempt{Number: told.Number, Last: told.Last, EnqueuedAt: told.EnqueuedAt}
+	if told.Failure != nil {
+		attempt.Failure = &Failure{State: told.Failure.State, Error: told.Failure.Error}
+	}
+	return attempt
 }
 
 const (

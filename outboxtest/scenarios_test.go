@@ -18,6 +18,7 @@ type options struct {
 	Order        string  `json:"order,omitempty"`
 	OnFailure    string  `json:"on_failure,omitempty"`
 	BatchSize    int     `json:"batch_size,omitempty"`
+	GiveUp       bool    `json:"give_up,omitempty"`
 }
 
 // step has one action. The relay supplies Calls and Failed.
@@ -196,6 +197,43 @@ var scenarios = []scenario{
 			{Schedule: []message{{Name: "a2", NotBefore: 10 * minute}}},
 			enqueue("a1"), {Advance: 15 * minute}, {Advance: 5 * minute}, {Advance: 10 * minute},
 		},
+	},
+	{
+		name:     "a message is given up after its last attempt or a permanent error, and its key goes on",
+		options:  options{MaxAttempts: 2, GiveUp: true},
+		outcomes: map[string][]string{"a1": {"error", "error"}, "b1": {"permanent"}},
+		steps:    []step{enqueue("a1", "a2", "b1", "b2"), {Advance: 1}, {Advance: 10 * minute}},
+	},
+	{
+		name:     "a give-up function has one attempt, and its message then holds its key",
+		options:  options{GiveUp: true},
+		outcomes: map[string][]string{"a1": {"permanent"}, "give up a1": {"error"}},
+		steps:    []step{enqueue("a1", "a2"), {Advance: 10 * minute}},
+	},
+	{
+		name:     "a give-up function can snooze, also after the expiry",
+		options:  options{GiveUp: true},
+		outcomes: map[string][]string{"a1": {"permanent"}, "give up a1": {"snooze"}},
+		steps: []step{
+			{Enqueue: []message{{Name: "a1", Expires: 10 * minute}, {Name: "a2"}}},
+			{Advance: 15 * minute}, {Advance: 6 * minute},
+		},
+	},
+	{
+		name:     "an expired message is given up in its key's order",
+		options:  options{GiveUp: true},
+		outcomes: map[string][]string{"a1": {"snooze"}, "b1": {"snooze"}},
+		steps: []step{
+			{Enqueue: []message{{Name: "a1"}, {Name: "a2", Expires: 10 * minute}, {Name: "a3"}}},
+			{Enqueue: []message{{Name: "b1", Expires: 10 * minute}, {Name: "b2"}}},
+			{Advance: 15 * minute}, {Advance: 6 * minute},
+		},
+	},
+	{
+		name:     "a message of a batch is given up alone",
+		options:  options{BatchSize: 2, GiveUp: true},
+		outcomes: map[string][]string{"a1 a2": {"permanent"}, "a1": {"permanent"}},
+		steps:    []step{enqueue("a1", "a2"), {Advance: 10 * minute}},
 	},
 	{
 		name:     "messages without a key do not block each other",

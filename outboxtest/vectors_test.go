@@ -78,7 +78,7 @@ func startWorker(t *testing.T, store *memstore.Store, route relay.Route) advance
 func play(t *testing.T, s scenario, start func(*testing.T, *memstore.Store, relay.Route) advancer) (played []step) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(memstore.Options{Shards: 1})
-		handler := &scriptedHandler{batchSize: s.options.BatchSize, outcomes: maps.Clone(s.outcomes)}
+		handler := &scriptedHandler{batchSize: s.options.BatchSize, givesUp: s.options.GiveUp, outcomes: maps.Clone(s.outcomes)}
 		advance := start(t, store, s.options.route(handler))
 		for _, step := range s.steps {
 			step.write(t, store)
@@ -133,6 +133,7 @@ func after(n float64) time.Time {
 // scriptedHandler gives the outcomes of a scenario, and records its calls.
 type scriptedHandler struct {
 	batchSize int
+	givesUp   bool
 	mu        sync.Mutex
 	outcomes  map[string][]string
 	calls     []string
@@ -145,7 +146,7 @@ var errorOfOutcome = map[string]error{
 }
 
 func (h *scriptedHandler) Inbox() contract.Inbox {
-	return contract.Inbox{Name: "steps", BatchSize: h.batchSize}
+	return contract.Inbox{Name: "steps", BatchSize: h.batchSize, GivesUp: func(contract.Event) bool { return h.givesUp }}
 }
 
 // CallLimits allows one call at a time, so that batches are full.
@@ -161,7 +162,12 @@ func (h *scriptedHandler) Publish(ctx context.Context, msgs []outbox.Message) []
 		if attempt.Last {
 			text += " last"
 		}
-		names = append(names, string(m.Payload))
+		name := string(m.Payload)
+		if attempt.Failure != nil {
+			name = "give up " + name
+			text += ", given up as " + string(attempt.Failure.State)
+		}
+		names = append(names, name)
 		attempts = append(attempts, text)
 	}
 	call, outcome := strings.Join(names, " "), "ok"

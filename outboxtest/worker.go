@@ -16,7 +16,7 @@ import (
 
 // Worker runs production handlers in the test's goroutine, on a simulated clock that the test advances.
 // It follows their options for order, failure, retries, timeouts and batches. A handler gets each
-// message until it is sent, has failed or has expired. Deliveries are recorded in the inbox, as by
+// message until it is sent, is given up, has failed or has expired. Deliveries are recorded in the inbox, as by
 // [Deliver].
 type Worker struct {
 	t       testing.TB
@@ -46,11 +46,7 @@ func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
 	if err != nil {
 		t.Fatalf("outboxtest: %v", err)
 	}
-	w := Schema(plan.Schema).NewWorker(t, db, plan.Routes...)
-	for _, route := range w.routes {
-		route.skips = plan.Skips[route.Name]
-	}
-	return w
+	return Schema(plan.Schema).NewWorker(t, db, plan.Routes...)
 }
 
 // NewWorker is like the function [NewWorker], for routes in this schema. A postrider.Handler does not
@@ -96,7 +92,7 @@ func notAHandler(value any) error {
 
 // Deliver runs the handlers until no message is due, also on the messages that they enqueue. Any error but
 // a snooze fails the test. It returns the messages that were sent in this call, by the handler's name,
-// without the event types that a handler skips.
+// without the event types that a handler ignores. An expired message goes to its give-up function, if it has one.
 func (w *Worker) Deliver() map[string][]outbox.Message {
 	w.t.Helper()
 	r := report{sent: map[string][]outbox.Message{}}
@@ -105,8 +101,8 @@ func (w *Worker) Deliver() map[string][]outbox.Message {
 }
 
 // DeliverWithRetries is like Deliver, but an error uses an attempt, and the clock moves to the next retry
-// until none is left. It returns the messages that have finally failed. An unavailable handler still fails
-// the test, because its messages would wait forever.
+// until none is left. It returns the messages that have finally failed, without those that a give-up function
+// has ended. An unavailable handler still fails the test, because its messages would wait forever.
 func (w *Worker) DeliverWithRetries() []Failure {
 	w.t.Helper()
 	r := report{sent: map[string][]outbox.Message{}, retries: true}

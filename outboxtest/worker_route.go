@@ -35,6 +35,8 @@ type pendingMessage struct {
 	seen     time.Duration // when it was enqueued
 	due      time.Duration // when its snooze or backoff ends
 	position time.Time     // among the messages of its key
+
+	failure *contract.Failure // not nil: its next attempt is for the give-up function
 }
 
 func (p *pendingMessage) delayed() bool { return p.NotBefore.After(p.CreatedAt) }
@@ -42,19 +44,23 @@ func (p *pendingMessage) delayed() bool { return p.NotBefore.After(p.CreatedAt) 
 // workerRoute is the state of one route of a Worker.
 type workerRoute struct {
 	relay.Route
-	worker    *Worker
-	reader    reader
-	batchSize int
-	skips     func(outbox.Message) bool // nil if the route takes every message
-	known     map[uuid.UUID]*pendingMessage
+	worker *Worker
+	reader reader
+	inbox  contract.Inbox // zero unless the route has a handler
+	known  map[uuid.UUID]*pendingMessage
 }
 
 func newWorkerRoute(w *Worker, route relay.Route, r reader) *workerRoute {
-	batchSize := 1
+	wr := &workerRoute{Route: route, worker: w, reader: r, known: map[uuid.UUID]*pendingMessage{}}
 	if handler, ok := wrap.As[contract.HandlerPublisher](route.Publisher); ok {
-		batchSize = max(handler.Inbox().BatchSize, 1)
+		wr.inbox = handler.Inbox()
 	}
-	return &workerRoute{Route: route, worker: w, reader: r, batchSize: batchSize, known: map[uuid.UUID]*pendingMessage{}}
+	return wr
+}
+
+// mayGiveUp reports whether the message has a give-up function that is still to be tried.
+func (r *workerRoute) mayGiveUp(p *pendingMessage) bool {
+	return p.failure == nil && r.inbox.GivesUp != nil && r.inbox.GivesUp(contract.EventOf(&p.Message))
 }
 
 // load reads the committed messages, and returns the unfinished ones in their order. As in a relay, a
@@ -97,10 +103,21 @@ func (r *workerRoute) deliverDue(out *report) bool {
 	r.worker.t.Helper()
 	due := r.due()
 	blocked := map[string]bool{}
-	for batch := range slices.Chunk(due, r.batchSize) {
-		r.deliver(batch, blocked, out)
+	for rest := due; len(rest) > 0; {
+		n := r.batchLength(rest)
+		r.deliver(rest[:n], blocked, out)
+		rest = rest[n:]
 	}
 	return len(due) > 0
+}
+
+// batchLength returns how many of the messages the next call gets. One that is given up is alone.
+func (r *workerRoute) batchLength(due []*pendingMessage) int {
+	n := min(len(due), r.inbox.BatchSize)
+	if i := slices.IndexFunc(due[:n], func(p *pendingMessage) bool { return p.failure != nil }); i >= 0 {
+		n = i
+	}
+	return max(n, 1)
 }
 
 // due returns the messages that may be delivered now, and finishes those that have expired.
@@ -110,10 +127,13 @@ func (r *workerRoute) due() (due []*pendingMessage) {
 	for _, p := range r.load() {
 		now := time.Now().Add(r.worker.elapsed - p.seen)
 		expired := !p.Expires.IsZero() && !p.Expires.After(now)
+		if expired && r.mayGiveUp(p) {
+			p.failure, p.due = contract.NewExpiry(), 0
+		}
 		switch {
 		case p.state == holding:
 			r.block(blocked, p)
-		case expired:
+		case expired && p.failure == nil:
 			r.finish(p)
 		case p.due > r.worker.elapsed:
 			r.block(blocked, p)
@@ -143,7 +163,8 @@ func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, 
 	for _, p := range batch {
 		msgs = append(msgs, p.Message)
 		attempt := attemptOf(r.Route, p.Message, p.attempts+1)
-		attempt.Last = attempt.Last && len(batch) == 1 // the error of a batch fails no message
+		attempt.Last = (attempt.Last || p.failure != nil) && len(batch) == 1 // the error of a batch fails no message
+		attempt.Failure = p.failure
 		attempts = append(attempts, attempt)
 	}
 	err := publish(contract.WithAttempts(t.Context(), attempts), r.Route, msgs...)
@@ -164,7 +185,7 @@ func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, 
 		}
 		if !hasFailed {
 			r.finish(p)
-			if r.skips == nil || !r.skips(p.Message) {
+			if !r.inbox.Events.Ignores(contract.EventOf(&p.Message)) {
 				out.sent[r.Name] = append(out.sent[r.Name], p.Message)
 			}
 			continue
@@ -189,9 +210,17 @@ func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
 		t.Fatalf("outboxtest: the handler failed: %s\nmessage: %s", withStack(err), describe(p.Message))
 	}
 	p.attempts++
-	if class == outbox.ClassRetryable && !attemptOf(r.Route, p.Message, p.attempts).Last {
+	own := cmp.Or(errors.Unwrap(err), err) // without the route's name
+	isLast := p.failure != nil || attemptOf(r.Route, p.Message, p.attempts).Last
+	switch {
+	case class == outbox.ClassRetryable && !isLast:
 		p.state, p.due = retrying, r.worker.elapsed+backoff(r.Retry, p.attempts)
 		return
+	case r.mayGiveUp(p) && !contract.IsIncomplete(err):
+		p.state, p.failure = retrying, contract.NewFailure(own)
+		return
+	case p.failure != nil:
+		err = fmt.Errorf("route %s: %w", r.Name, p.failure.Followed(own))
 	}
 	out.failures = append(out.failures, Failure{Handler: r.Name, Message: p.Message, Attempts: p.attempts, Err: err})
 	if r.OnFailure != relay.Release {

@@ -181,8 +181,7 @@ func (w *worker) parkSuspect(it *item, q *sendQueue, err error, wait time.Durati
 // forgetSuspect forgets the refusals of a message that will not come again. Requires route.mu.
 func (w *worker) forgetSuspect(o *Outcome) {
 	d := &o.Delivery
-	comesAgain := o.State == outbox.StatePending || o.State == outbox.StateRetrying || o.State == outbox.StateBlocked
-	if comesAgain || w.suspects[d.Seq] == nil {
+	if o.comesAgain() || w.suspects[d.Seq] == nil {
 		return
 	}
 	delete(w.suspects, d.Seq)

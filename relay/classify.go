@@ -41,6 +41,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			d.withdraw(c, err)
 			return // the call has no other message
 		}
+		err = w.snoozeDuringRollout(it, err)
 		if outbox.SnoozeDelay(err) > 0 {
 			d.health.Answered()
 			w.snooze(it, err)
@@ -95,8 +96,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 // handlers have their own. Requires route.mu.
 func (d *destination) logRejection(it *item, err error, now time.Time) {
 	retryable := outbox.ClassOf(err) != outbox.ClassUnavailable
-	lastAttempt := it.delivery.Attempts+1 >= d.r.Retry.MaxAttempts
-	if d.isUnavailable() || (retryable && (lastAttempt || d.r.can.handler != nil)) {
+	if d.isUnavailable() || (retryable && (d.r.isLastAttempt(it) || d.r.can.handler != nil)) {
 		return
 	}
 	d.r.outages.Rejected(d.name, it.delivery.Message.ID, err, now)

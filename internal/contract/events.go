@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -49,6 +50,34 @@ func (e *Events) Ignores(event Event) bool {
 		return false
 	}
 	return slices.Contains(e.Ignored, event) || slices.Contains(e.Ignored, Event{event.Topic, OtherTypes})
+}
+
+// Publish makes a handler's call: it passes the messages that are not ignored to handle, with their attempts in its
+// context. It makes no call if there are none, or if one has no function. All messages get the same result.
+func (e *Events) Publish(ctx context.Context, msgs []outbox.Message, ignoreOption string, handle func(context.Context, []outbox.Message) error) []outbox.Result {
+	ctx, taken, err := e.selectTaken(ctx, msgs, ignoreOption)
+	if len(taken) > 0 {
+		err = handle(ctx, taken)
+	}
+	return slices.Repeat([]outbox.Result{{Err: err}}, len(msgs))
+}
+
+func (e *Events) selectTaken(ctx context.Context, msgs []outbox.Message, ignoreOption string) (context.Context, []outbox.Message, error) {
+	if !slices.ContainsFunc(msgs, func(m outbox.Message) bool { return !e.Takes(Event{m.Topic, m.Type}) }) {
+		return ctx, msgs, nil
+	}
+	var taken []outbox.Message
+	var attempts []Attempt
+	for i := range msgs {
+		switch event := EventOf(&msgs[i]); {
+		case e.Takes(event):
+			taken = append(taken, msgs[i])
+			attempts = append(attempts, AttemptOf(ctx, i))
+		case !e.Ignores(event):
+			return ctx, nil, NoFunction(event, ignoreOption)
+		}
+	}
+	return WithAttempts(ctx, attempts), taken, nil
 }
 
 // ErrNoFunction is part of the error for a message whose event is neither taken nor ignored.

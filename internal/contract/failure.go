@@ -1,8 +1,10 @@
 package contract
 
 import (
+	"fmt"
 	"sync/atomic"
 
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -13,6 +15,26 @@ type Failure struct {
 	Error string
 
 	reached atomic.Bool
+}
+
+// NewFailure returns the Failure of a message whose last error is err.
+func NewFailure(err error) *Failure {
+	return &Failure{State: outbox.StateFailed, Error: clean.ErrorText(err)}
+}
+
+// NewExpiry returns the Failure of a message that has expired.
+func NewExpiry() *Failure {
+	return &Failure{State: outbox.StateExpired, Error: "the message expired before it was handled"}
+}
+
+// Followed returns the error of a message whose last attempt has failed with err. f is nil unless that was the give-up
+// function's. Both functions fail in the same way if the payload cannot be decoded. Otherwise the first error gets only half
+// of the stored text, so that the second is not cut off.
+func (f *Failure) Followed(err error) error {
+	if f == nil || clean.ErrorText(err) == f.Error {
+		return err
+	}
+	return fmt.Errorf("%s; then its give-up function failed: %w", clean.Cut(f.Error, clean.MaxErrorText/2), err)
 }
 
 // Reach notes that the give-up function has been called. A call also succeeds without that, if the inbox has the message.

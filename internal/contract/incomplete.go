@@ -13,6 +13,12 @@ import (
 var ErrIncomplete = errors.New("the handler committed its transaction itself, and then failed. " +
 	"Complete its work by hand, because the inbox has the message and " + stored.PartlyCommitted)
 
+// IsIncomplete reports whether a handler has committed its inbox record before it failed with err.
+func IsIncomplete(err error) bool {
+	_, isBatch := errors.AsType[*IncompleteBatch](err)
+	return isBatch || errors.Is(err, ErrIncomplete)
+}
+
 // IncompleteBatch is the error of a batch that its handler has committed halfway. The inbox has the records, so a message
 // that was tried again would count as done. The relay therefore does not split the batch, but fails the given messages.
 type IncompleteBatch struct {

@@ -4,10 +4,6 @@ package typed
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"reflect"
-	"sync"
 	"time"
 
 	"github.com/postrider/postrider/inbox"
@@ -17,48 +13,10 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// Topic is what a topic shares with its events. It is safe for concurrent use.
+// Topic is what a topic shares with its events.
 type Topic struct {
 	Name   string
 	Schema pgstore.Schema
-
-	mu    sync.Mutex
-	types map[string]reflect.Type // the payload of each event type
-}
-
-// Declare adds an event type. It returns false if the topic has it already, with another payload.
-func (t *Topic) Declare(eventType string, payload reflect.Type) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if known, ok := t.types[eventType]; ok {
-		return known == payload
-	}
-	if t.types == nil {
-		t.types = map[string]reflect.Type{}
-	}
-	t.types[eventType] = payload
-	return true
-}
-
-func (t *Topic) declared() map[string]reflect.Type {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return maps.Clone(t.types)
-}
-
-// Event names the messages of one type in one topic.
-type Event struct {
-	Topic, Type string
-}
-
-// EventOf returns the event of a message.
-func EventOf(m outbox.Message) Event { return Event{m.Topic, m.Type} }
-
-func (e Event) String() string {
-	if e.Type == "" {
-		return fmt.Sprintf("topic %q", e.Topic)
-	}
-	return fmt.Sprintf("topic %q, type %q", e.Topic, e.Type)
 }
 
 // Kind is the name of the function that made a Definition.
@@ -76,6 +34,17 @@ const (
 )
 
 func (k Kind) takesBatches() bool { return k == HandleBatch || k == HandleBatchSQL }
+
+// giveUp returns the name of the function that makes the give-up function for a handler of this kind.
+func (k Kind) giveUp() string {
+	switch {
+	case k == HandleWithoutTx:
+		return "GiveUpWithoutTx"
+	case k.TakesSQL():
+		return "GiveUpSQL"
+	}
+	return "GiveUp"
+}
 
 // TakesSQL reports whether the transaction is a *sql.Tx. Such a handler needs a *pgxpool.Pool.
 func (k Kind) TakesSQL() bool { return k == HandleSQL || k == HandleBatchSQL }
@@ -117,6 +86,10 @@ type Definition struct {
 	Topic   *Topic // nil for a Route
 	Type    string
 	Options []Options
+	Ignored []string // types of its topic
+
+	// IsGiveUp means that Func is the give-up function of another Definition. Kind says which transaction it takes.
+	IsGiveUp bool
 
 	Publisher outbox.Publisher // of a Publish
 	Route     relay.Route      // of a Route
@@ -125,6 +98,8 @@ type Definition struct {
 	FromBroker bool
 	Consumer   inbox.Consumer
 }
+
+func (d Definition) event() contract.Event { return contract.Event{Topic: d.Topic.Name, Type: d.Type} }
 
 // Sealed holds a Definition. A public type that embeds it gains no exported name.
 type Sealed struct {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/inbox"
@@ -16,23 +15,30 @@ import (
 
 // group is the definitions with one name. It becomes one route, or one consumer.
 type group struct {
-	name     string
-	kind     Kind
-	options  Options
-	topics   []string
-	funcs    map[Event]Func
-	declared map[Event]bool // by any topic of the worker
+	name    string
+	kind    Kind
+	options Options
+	topics  []string
+	events  contract.Events
+	funcs   map[contract.Event]Func
+	giveUps map[contract.Event]Func
 
 	publisher outbox.Publisher // of a Publish
 	consumer  inbox.Consumer   // nil: the messages come from the outbox
 }
 
-func newGroup(d Definition, declared map[Event]bool) *group {
-	return &group{name: d.Name, kind: d.Kind, funcs: map[Event]Func{}, declared: declared}
+func newGroup(d Definition) *group {
+	return &group{name: d.Name, kind: d.Kind, funcs: map[contract.Event]Func{}, giveUps: map[contract.Event]Func{}}
 }
 
-// add merges a definition into the group.
+// add merges a definition into the group. Give-up functions must come last.
 func (g *group) add(d Definition) error {
+	for _, eventType := range d.Ignored {
+		g.events.Ignored = append(g.events.Ignored, contract.Event{Topic: d.Topic.Name, Type: eventType})
+	}
+	if d.IsGiveUp {
+		return g.addGiveUp(d)
+	}
 	if d.Kind != g.kind {
 		return fmt.Errorf("the name is used with %s and with %s: give each its own name", g.kind, d.Kind)
 	}
@@ -55,6 +61,8 @@ func (g *group) addPublisher(d Definition) error {
 	switch {
 	case d.FromBroker:
 		return errors.New("the method From does not apply to Publish, which reads the outbox")
+	case len(d.Ignored) > 0:
+		return errors.New("the method Ignoring does not apply to Publish, which sends the whole topic")
 	case d.Publisher == nil:
 		return errors.New("the publisher is nil")
 	case g.publisher != nil && !same(g.publisher, d.Publisher):
@@ -65,7 +73,7 @@ func (g *group) addPublisher(d Definition) error {
 }
 
 func (g *group) addFunc(d Definition) error {
-	event := Event{d.Topic.Name, d.Type}
+	event := d.event()
 	switch {
 	case d.Func == nil:
 		return fmt.Errorf("the function for %s is nil", event)
@@ -73,6 +81,25 @@ func (g *group) addFunc(d Definition) error {
 		return fmt.Errorf("it has two functions for %s: give each its own name", event)
 	}
 	g.funcs[event] = d.Func
+	g.events.Taken = append(g.events.Taken, event)
+	return nil
+}
+
+func (g *group) addGiveUp(d Definition) error {
+	event := d.event()
+	switch {
+	case d.Func == nil:
+		return fmt.Errorf("the give-up function for %s is nil", event)
+	case g.funcs[event] == nil:
+		return fmt.Errorf("it has a give-up function for %s, but no function: pass the handler too, with the same name", event)
+	case d.FromBroker || g.consumer != nil:
+		return errors.New("a give-up function does not apply with From, because the broker decides when a message fails: use its dead letters")
+	case d.Kind.giveUp() != g.kind.giveUp():
+		return fmt.Errorf("%s does not fit a handler from %s: use %s", d.Kind.giveUp(), g.kind, g.kind.giveUp())
+	case g.giveUps[event] != nil:
+		return fmt.Errorf("it has two give-up functions for %s: remove one", event)
+	}
+	g.giveUps[event] = d.Func
 	return nil
 }
 
@@ -163,29 +190,4 @@ func CheckDuration(option string, d time.Duration) error {
 	}
 	return fmt.Errorf("the option %s %v is below a millisecond: a bare number means nanoseconds, so give it a unit, such as %d * time.Second",
 		option, d, int64(d))
-}
-
-// skips reports whether the message has one of the group's topics, and a declared type that it does not take.
-func (g *group) skips(m outbox.Message) bool {
-	event := EventOf(m)
-	return slices.Contains(g.topics, event.Topic) && g.declared[event] && g.funcs[event] == nil
-}
-
-var capturedTypes = []string{"created", "updated", "snapshot", "deleted"}
-
-// undeclared returns the error for a message that the group neither takes nor skips.
-func (g *group) undeclared(event Event) error {
-	switch {
-	case !slices.Contains(g.topics, event.Topic):
-		return fmt.Errorf("handler %q has no function for topic %q: add one, or keep that topic out of its queue", g.name, event.Topic)
-	case event.Type == "":
-		return fmt.Errorf(`topic %q has a message without a type: declare the type "" with NewEvent, or let the producer set one`, event.Topic)
-	}
-	var hint string
-	if slices.Contains(capturedTypes, event.Type) {
-		hint = ". For a captured table, declare " + strings.Join(capturedTypes, ", ")
-	}
-	return fmt.Errorf("topic %q has a message of the undeclared type %q: declare it with NewEvent "+
-		"on a Topic value that has a handler in this worker, so that handler %q handles or skips it%s",
-		event.Topic, event.Type, g.name, hint)
 }

@@ -1,10 +1,9 @@
 package typed
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
-	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -68,9 +67,9 @@ func (h handler) route() relay.Route {
 // consume takes messages from the broker. A broker hands them over one by one, so a batch has one message.
 func (h handler) consume(ctx context.Context) error {
 	if h.kind == HandleWithoutTx {
-		return h.callInbox().Consume(ctx, h.consumer, h.call, h.middleware()...)
+		return h.callInbox().Consume(ctx, h.consumer, h.call, h.consumerMiddleware()...)
 	}
-	return h.inbox().consume(ctx, h.consumer, h.handleOne, h.middleware(h.timeout)...)
+	return h.inbox().consume(ctx, h.consumer, h.handleOne, h.consumerMiddleware(h.timeout)...)
 }
 
 func (h handler) inbox() txInbox {
@@ -86,16 +85,30 @@ func (h handler) inboxOptions() inbox.Options {
 
 // middleware returns what surrounds the inbox for one message, from the outside in.
 func (h handler) middleware(inner ...inbox.Middleware) []inbox.Middleware {
-	return slices.Concat([]inbox.Middleware{h.skip}, h.settings.Middleware, inner)
+	return slices.Concat(h.settings.Middleware, inner)
 }
 
-// skip leaves no inbox record, so a replay reaches a function that is added later.
-func (h handler) skip(next inbox.Handler) inbox.Handler {
+// consumerMiddleware is middleware for a handler behind a broker.
+func (h handler) consumerMiddleware(inner ...inbox.Middleware) []inbox.Middleware {
+	return append([]inbox.Middleware{h.onlyTaken}, h.middleware(inner...)...)
+}
+
+// ignoreOption is for contract.NoFunction.
+const ignoreOption = ".Ignoring(TYPE) to the handler"
+
+// onlyTaken keeps other messages from the inbox. So a replay reaches a function that is added later.
+func (h handler) onlyTaken(next inbox.Handler) inbox.Handler {
 	return func(ctx context.Context, m outbox.Message) error {
-		if h.skips(m) {
+		switch event := contract.EventOf(&m); {
+		case h.events.Takes(event):
+			return next(ctx, m)
+		case h.events.Ignores(event):
 			return nil
+		case !slices.Contains(h.topics, event.Topic):
+			return fmt.Errorf("handler %q has no function for topic %q: add one, or keep that topic out of its queue", h.name, event.Topic)
+		default:
+			return contract.NoFunction(event, ignoreOption)
 		}
-		return next(ctx, m)
 	}
 }
 
@@ -127,14 +140,18 @@ func (h handler) handleOne(ctx context.Context, tx any, m outbox.Message) error 
 // dispatch calls each function with consecutive messages of its event.
 func (h handler) dispatch(ctx context.Context, tx any, deliveries []Delivery) error {
 	for len(deliveries) > 0 {
-		event := EventOf(deliveries[0].Message)
+		event := contract.EventOf(&deliveries[0].Message)
 		n := 1
-		for n < len(deliveries) && EventOf(deliveries[n].Message) == event {
+		for n < len(deliveries) && contract.EventOf(&deliveries[n].Message) == event {
 			n++
 		}
 		function := h.funcs[event]
-		if function == nil {
-			return h.undeclared(event)
+		if failure := deliveries[0].Attempt.Failure; failure != nil {
+			failure.Reach()
+			function = h.giveUps[event]
+		}
+		if function == nil { // a middleware has changed the message
+			return contract.NoFunction(event, ignoreOption)
 		}
 		if err := function(ctx, tx, deliveries[:n]); err != nil {
 			return err
@@ -144,17 +161,24 @@ func (h handler) dispatch(ctx context.Context, tx any, deliveries []Delivery) er
 	return nil
 }
 
-// described is a publisher of package inbox with another description for the relay.
+// described is a publisher of package inbox with another description for the relay. It gets only the messages that the
+// handler takes.
 type described struct {
-	outbox.Publisher
-	inbox contract.Inbox
+	inner   outbox.Publisher
+	inbox   contract.Inbox
+	publish func(context.Context, []outbox.Message) error // one message, or one batch
 }
 
 var _ contract.HandlerPublisher = (*described)(nil)
 
 func (h handler) describe(p outbox.Publisher) *described {
-	d := &described{p, p.(contract.HandlerPublisher).Inbox()}
+	d := &described{inner: p, inbox: p.(contract.HandlerPublisher).Inbox()}
+	d.publish = func(ctx context.Context, msgs []outbox.Message) error { return p.Publish(ctx, msgs)[0].Err }
 	d.inbox.Store = h.store
+	d.inbox.Events = &h.events
+	if len(h.giveUps) > 0 {
+		d.inbox.GivesUp = func(event contract.Event) bool { return h.giveUps[event] != nil }
+	}
 	table := h.store.Schema.Table("inbox")
 	d.inbox.Renamable = &contract.Renamable{
 		Use: d.inbox.SetName,
@@ -168,7 +192,11 @@ func (h handler) describe(p outbox.Publisher) *described {
 	return d
 }
 
-func (d *described) Unwrap() outbox.Publisher { return d.Publisher }
+func (d *described) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	return d.inbox.Events.Publish(ctx, msgs, ignoreOption, d.publish)
+}
+
+func (d *described) Unwrap() outbox.Publisher { return d.inner }
 
 func (d *described) Inbox() contract.Inbox { return d.inbox }
 
@@ -254,67 +282,4 @@ func (h handler) callOnce(ctx context.Context, records sideeffect.Inbox, m outbo
 		}
 		return function(ctx, m)
 	})
-}
-
-// batchRunner is the publisher of package inbox.
-type batchRunner interface {
-	PublishBatch(ctx context.Context, msgs []outbox.Message, batch *contract.Batch) error
-}
-
-// batchPublisher handles all messages of a Publish call in one transaction.
-type batchPublisher struct {
-	*described
-	runner batchRunner
-	skips  func(outbox.Message) bool
-}
-
-// batch is the messages of a call that the handler takes, each ID once.
-type batch struct {
-	records    contract.Batch
-	deliveries []Delivery
-}
-
-type batchKey struct{}
-
-// batchPublisher leaves out Settings.Middleware, which may change or drop the one message that it sees.
-func (h handler) batchPublisher() outbox.Publisher {
-	inner := h.inbox().publisher(h.handleBatch, h.timeout)
-	p := &batchPublisher{described: h.describe(inner), runner: inner.(batchRunner), skips: h.skips}
-	p.inbox.BatchSize = cmp.Or(h.options.BatchSize, contract.DefaultBatchSize)
-	return p
-}
-
-// Publish gives all messages the same result.
-func (p *batchPublisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
-	var b batch
-	var taken []outbox.Message
-	seen := make(map[uuid.UUID]bool, len(msgs))
-	for i, m := range msgs {
-		if p.skips(m) || seen[m.ID] {
-			continue
-		}
-		seen[m.ID] = true
-		taken = append(taken, m)
-		b.records.IDs = append(b.records.IDs, m.ID)
-		b.deliveries = append(b.deliveries, Delivery{m, contract.AttemptOf(ctx, i)})
-	}
-	var result outbox.Result
-	if len(taken) > 0 {
-		result.Err = p.runner.PublishBatch(context.WithValue(ctx, batchKey{}, &b), taken, &b.records)
-	}
-	if errors.Is(result.Err, contract.ErrIncomplete) {
-		result.Err = &contract.IncompleteBatch{Err: result.Err, Given: b.records.New}
-	}
-	return slices.Repeat([]outbox.Result{result}, len(msgs))
-}
-
-// handleBatch passes on the messages that the inbox did not know.
-func (h handler) handleBatch(ctx context.Context, tx any, _ outbox.Message) error {
-	b := ctx.Value(batchKey{}).(*batch)
-	isNew := make(map[uuid.UUID]bool, len(b.records.New))
-	for _, id := range b.records.New {
-		isNew[id] = true
-	}
-	fresh := slices.DeleteFunc(b.deliveries, func(d Delivery) bool { return !isNew[d.Message.ID] })
-	return h.dispatch(ctx, tx, fresh)
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/sideeffect"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -22,6 +21,8 @@ type Settings struct {
 	DB         pgstore.DB // for the handlers' transactions and inboxes
 	Logger     *slog.Logger
 	Middleware []inbox.Middleware
+	// BatchMiddleware is for the batches from the outbox, which do not have Middleware.
+	BatchMiddleware []BatchMiddleware
 	// NoBroker gives the handlers that a broker would feed a route instead, in place of a Publish with their
 	// name. It is for tests.
 	NoBroker bool
@@ -32,8 +33,6 @@ type Plan struct {
 	Schema    pgstore.Schema
 	Routes    []relay.Route
 	Consumers []Consumer
-	// Skips says, by a route's name, which messages count as sent without reaching a function.
-	Skips map[string]func(outbox.Message) bool
 }
 
 // Consumer is a handler that a broker feeds.
@@ -53,21 +52,25 @@ func (c Consumer) CheckInbox(ctx context.Context, store pgstore.Inbox) error {
 // NewPlan merges the definitions that have the same name. The error contains all their problems, except
 // those that relay.New finds in the routes.
 func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
-	plan := Plan{Skips: map[string]func(outbox.Message) bool{}}
-	var ofTopics []Definition
+	var plan Plan
+	var ofTopics, giveUps []Definition
 	for i, d := range definitions {
-		switch d.Kind {
-		case "":
+		switch {
+		case d.Kind == "":
 			return Plan{}, fmt.Errorf("handler %d is the zero value: make it with a method of a topic, such as Handle", i+1)
-		case Route:
-			if d.FromBroker {
-				return Plan{}, fmt.Errorf("handler %q: From does not apply to Route, which reads the outbox", d.Name)
-			}
+		case d.Kind == Route && d.FromBroker:
+			return Plan{}, fmt.Errorf("handler %q: From does not apply to Route, which reads the outbox", d.Name)
+		case d.Kind == Route && len(d.Ignored) > 0:
+			return Plan{}, fmt.Errorf("handler %q: Ignoring does not apply to Route, which gets all types", d.Name)
+		case d.Kind == Route:
 			plan.Routes = append(plan.Routes, d.Route)
+		case d.IsGiveUp:
+			giveUps = append(giveUps, d)
 		default:
 			ofTopics = append(ofTopics, d)
 		}
 	}
+	ofTopics = append(ofTopics, giveUps...)
 	schema, schemaErr := schemaOf(ofTopics)
 	groups, groupErr := groupsOf(ofTopics)
 	if err := errors.Join(schemaErr, groupErr, checkConsumers(groups)); err != nil {
@@ -85,9 +88,6 @@ func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
 			continue
 		}
 		plan.Routes = append(plan.Routes, h.route())
-		if g.kind != Publish {
-			plan.Skips[g.name] = g.skips
-		}
 	}
 	return plan, nil
 }
@@ -120,7 +120,6 @@ func groupsOf(definitions []Definition) (groups []*group, err error) {
 		name     string
 		consumes bool
 	}
-	declared := declaredEvents(definitions)
 	byKey := map[key]*group{}
 	var errs []error
 	report := func(name string, err error) {
@@ -131,7 +130,7 @@ func groupsOf(definitions []Definition) (groups []*group, err error) {
 	for _, d := range definitions {
 		k := key{d.Name, consumes[d.Name] && d.Kind != Publish}
 		if byKey[k] == nil {
-			byKey[k] = newGroup(d, declared)
+			byKey[k] = newGroup(d)
 			groups = append(groups, byKey[k])
 		}
 		report(d.Name, byKey[k].add(d))
@@ -140,17 +139,6 @@ func groupsOf(definitions []Definition) (groups []*group, err error) {
 		report(g.name, g.check())
 	}
 	return groups, errors.Join(errs...)
-}
-
-// declaredEvents returns the events of all topics, so that topics with the same name share theirs.
-func declaredEvents(definitions []Definition) map[Event]bool {
-	declared := map[Event]bool{}
-	for _, d := range definitions {
-		for eventType := range d.Topic.declared() {
-			declared[Event{d.Topic.Name, eventType}] = true
-		}
-	}
-	return declared
 }
 
 // feeds reports whether the group is a Publish with the name of a handler behind a broker.

@@ -38,6 +38,7 @@ const about = `[
     "webhook: now is the receiver's time in seconds, status its answer. A challenge has no message, but responseHeaders.",
     "helpers: what a relay without jitter does, and so each helper for tests must do. handler has options as in Python. Times are seconds from the step.",
     "helpers: a message's payload is its name, and its key the first letter, or none after a _. outcomes are those of successive calls with these names; later ones are ok. A snooze is for 1200 s.",
+    "helpers: with give_up, the outcomes of the give-up function for a1 are those of the name give up a1.",
     "helpers: after a step's action, all that is due is delivered. calls are sorted by key, and have each message's attempt. failed are the messages that fail for good."
   ]`
 

@@ -16,6 +16,7 @@ type call struct {
 	number   int64
 	handler  string
 	messages []uuid.UUID
+	givesUp  bool // it is for the give-up function
 	progress *contract.Progress
 	permit   func() bool    // see permitStart
 	began    chan time.Time // gets a value when the parent reports that the handler has begun
@@ -36,6 +37,7 @@ type calls struct {
 
 func (cs *calls) add(ctx context.Context, handler string, messages []uuid.UUID) *call {
 	c := &call{handler: handler, messages: messages, progress: contract.ProgressOf(ctx), began: make(chan time.Time, 1), result: make(chan input, 1)}
+	c.givesUp = contract.AttemptOf(ctx, 0).Failure != nil
 	c.permit = func() bool { return permitStart(ctx) }
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

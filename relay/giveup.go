@@ -1,0 +1,144 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/outbox"
+)
+
+// A message whose handler has a give-up function neither fails nor expires at first. It gets one more attempt, which calls
+// that function. Both functions have the same inbox record, so only one of them commits, whatever the relay forgets.
+//
+// The function usually runs within the call of the last attempt. So a deploy treats the two as one call, and repeats
+// neither. A later delivery is for the function if the store shows that the message has expired or has no attempt left,
+// or if this lease has seen it fail. Only a permanent error can be forgotten, and the handler then runs again.
+
+// errUnknown is for a last attempt whose error only an earlier lease has seen, if it had one.
+var errUnknown = errors.New("the message has used all its attempts, and a crash or a deploy has lost the last error")
+
+// givesUp reports whether the message has a give-up function. An erased message expires too, but has no content.
+func (r *route) givesUp(m *outbox.Message) bool {
+	return r.rules.givesUp != nil && m.ContentType != stored.ErasedContentType && r.rules.givesUp(contract.EventOf(m))
+}
+
+// maxAttempts returns the attempts of a message, including that of its give-up function.
+func (r *route) maxAttempts(d *Delivery) int {
+	if r.givesUp(&d.Message) {
+		return r.Retry.MaxAttempts + 1
+	}
+	return r.Retry.MaxAttempts
+}
+
+// takeFailure returns why a message that has come in is to be given up, or nil. It makes an expired one pending, so that
+// it waits for its turn in its key. Requires route.mu.
+func (w *worker) takeFailure(d *Delivery) *contract.Failure {
+	if !w.r.givesUp(&d.Message) {
+		return nil
+	}
+	noted := w.failures[d.Seq]
+	delete(w.failures, d.Seq)
+	isExpired := d.State == outbox.StateExpired
+	if isExpired {
+		d.State = outbox.StatePending
+	}
+	switch {
+	case noted != nil && d.Attempts > 0: // otherwise an operator has retried it
+		return noted
+	case isExpired:
+		return contract.NewExpiry()
+	case d.Attempts >= w.r.Retry.MaxAttempts:
+		return contract.NewFailure(errUnknown)
+	}
+	return nil
+}
+
+// keepFailure remembers the error of a message whose give-up function is still to come. Requires route.mu.
+func (w *worker) keepFailure(it *item, o *Outcome) {
+	if it.hasFailed() && o.comesAgain() {
+		w.failures[o.Delivery.Seq] = it.failure
+	}
+}
+
+// hasFailed reports whether the message is to be given up because of an error.
+func (it *item) hasFailed() bool {
+	return it.failure != nil && it.failure.State == outbox.StateFailed
+}
+
+// giveUp lets the give-up function have the next attempt of a message that would fail. It returns false if the message
+// must fail. Requires route.mu.
+func (w *worker) giveUp(it *item, err error) bool {
+	if it.failure != nil || !w.r.givesUp(&it.delivery.Message) || contract.IsIncomplete(err) {
+		return false
+	}
+	it.failure = contract.NewFailure(err)
+	return true
+}
+
+// publishAndGiveUp runs a per-message call. If its error would fail the message, the give-up function runs too, and
+// the result is that function's.
+func (c *call) publishAndGiveUp(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	w := c.queue.w
+	results := w.r.callPublisher(ctx, w.publisher, msgs)
+	if results[0].Err == nil || len(msgs) > 1 || w.r.rules.givesUp == nil {
+		return results
+	}
+	attempts := c.beginGivingUp(ctx, results[0].Err)
+	if attempts == nil {
+		return results
+	}
+	ctx = contract.WithAttempts(ctx, attempts)
+	ctx = contract.WithStartCheck(ctx, func() error { return nil }) // the call has started, and is cancelled if it must end
+	return w.r.callPublisher(ctx, w.publisher, msgs)
+}
+
+// beginGivingUp spends the attempt that has ended with err, and returns that of the give-up function. It returns nil if
+// the function is not to run in this call.
+func (c *call) beginGivingUp(ctx context.Context, err error) []contract.Attempt {
+	w := c.queue.w
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	// While ctx goes on, nothing has ended the call, so its item is still its own.
+	if ctx.Err() != nil || c.startDenied || c.overdue.recorded != nil || c.lostRow || w.hasDiscarded(c) {
+		return nil
+	}
+	it := c.items[0]
+	if !w.r.isFinal(it.delivery, err) || !w.giveUp(it, err) {
+		return nil
+	}
+	w.r.counters.noteError(err, time.Now())
+	it.delivery.Attempts++
+	return w.r.attemptsOf(c)
+}
+
+// isFinal reports whether the error of a message's present attempt fails it, whatever other calls return.
+func (r *route) isFinal(d *Delivery, err error) bool {
+	switch outbox.ClassOf(err) {
+	case outbox.ClassPermanent:
+		return true
+	case outbox.ClassRetryable:
+		return outbox.SnoozeDelay(err) == 0 && d.Attempts+1 >= r.Retry.MaxAttempts
+	}
+	return false
+}
+
+// noteGivenUp counts and logs a message whose call has succeeded, if its give-up function has run. Requires route.mu.
+func (r *route) noteGivenUp(it *item) {
+	if it.failure == nil || !it.failure.Reached() {
+		return
+	}
+	r.counters.givenUpAt.Store(new(time.Now()))
+	r.counters.givenUp.Add(1)
+	r.givenUp.add(1, &Outcome{Delivery: *it.delivery, Error: it.failure.Error})
+}
+
+func (r *route) newGivenUpLog() *summaryLog {
+	return &summaryLog{
+		log:  r.log,
+		text: "messages have failed or expired, and were given up; they count as sent, and cannot be retried",
+		fix:  "if the cause is an outage, let the handler report it as unavailable, which spends no attempts",
+	}
+}
