@@ -3,7 +3,6 @@ package python
 import (
 	"encoding/json"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -32,8 +31,7 @@ func TestAlembicCompletesAnUpgrade(t *testing.T) {
 		upgrade.OwnTransactions:    strings.Replace(revision, "postrider.migrate(", block+" postrider.migrate(", 1),
 	} {
 		db := upgrade.Database(t)
-		p := newProject(t, db)
-		addPiece(filepath.Join(p.dir, "revision.py"), text)
+		p := newProject(t, db).withAlembicRecipe(t, text)
 		run(t, p.dir, p.env, pyclient.Python(t), "-c", alembicUpgrade, "postgresql+psycopg")
 		upgrade.WantComplete(t, db, how)
 	}

@@ -16,6 +16,7 @@ from ._handler import Handler, Kind
 from ._message import Received, encode_time
 from ._options import HANDLER_KEYS, Given, HandlerConfig, Options, common_schema, handler_configs
 from ._skipped_time import SkippedTime
+from ._stored import Unhandled
 from ._timers import Timer
 
 _MAX_ROUNDS = 100
@@ -136,6 +137,7 @@ class Backlog:
                 schema = given.get("schema", schema)
                 own.append({key: given[key] for key in HANDLER_KEYS if key in given})
         self.handlers = handler_configs(own, cast(Options, options))
+        self.names = [handler.name for handler in self.handlers]
         self.schema: str = common_schema(own, schema, default_schema)
         self.now = now
         self.has_clock = clock is not None
@@ -144,6 +146,7 @@ class Backlog:
         self.messages: list[Received] = []
         self.positions: dict[UUID, datetime] = {}
         self.seen: set[UUID] = set()
+        self.has_found_any = False  # message or timer for one of the handlers, due or not
         self.rounds = 0  # that have found new messages
         self.timer_rounds: dict[UUID, int] = {}  # the round that has scheduled each timer
         self.timer: Received | None = None  # the next to fire
@@ -151,6 +154,8 @@ class Backlog:
 
     def refill(self, messages: list[Received], timers: list[Timer]) -> bool:
         """Take all messages and timers of the transaction, and return whether one is due."""
+        found = [*messages, *(timer.message for timer in timers)]
+        self.has_found_any |= any(_takes(handler, message) for message in found for handler in self.handlers)
         now = self.now or self.clock._now()
         messages = [self.clock._translate(message) for message in messages]
         waiting = [(self.clock._due(timer), timer.message) for timer in timers]
@@ -167,6 +172,10 @@ class Backlog:
         if first:
             self.clock._skipped.written[str(first.id)] = due
         return first is not None
+
+    def would_take(self, row: Unhandled) -> bool:
+        message = Received(row.topic, b"", type=row.type, id=UUID(int=0))
+        return any(handler.name == row.handler and _takes(handler, message) for handler in self.handlers)
 
     def take_timer(self) -> Received | None:
         """Return the timer that the caller must fire now. There is none while a message is due for a handler."""

@@ -123,13 +123,29 @@ def override(target: object, name: str, replacement: Callable[..., object]) -> I
 
 @contextmanager
 def without_commit(*targets: object) -> Iterator[None]:
+    """Make commit() raise. The targets are a connection, or a Session and its connection."""
+
     def refuse() -> None:
-        raise RuntimeError(f"{NO_COMMIT}: remove commit(), or use a Session's flush()")
+        raise RuntimeError(f"{NO_COMMIT}: {_instead_of_commit(targets[0], targets[-1])}")
 
     with ExitStack() as stack:
         for target in targets:
             stack.enter_context(override(target, "commit", refuse))
         yield
+
+
+def _instead_of_commit(tx: object, connection: Any) -> str:
+    if not is_instance(connection, "sqlalchemy", "Connection"):
+        return "remove commit()"
+    prefix, session, bind = "", "Session", "tx.connection()"
+    if connection.dialect.is_async:
+        prefix, session, bind = "async ", "AsyncSession", "await tx.connection()"
+    if tx is connection:
+        bind = "tx"
+    return (
+        "remove commit(), or use a Session's flush(). Code that has to commit can use a session whose commit only "
+        f'releases a savepoint: `{prefix}with {session}({bind}, join_transaction_mode="create_savepoint") as session:`'
+    )
 
 
 def check_database(kind: str) -> None:

@@ -1,24 +1,25 @@
-"""Runs handlers in tests, without the binary and without a commit."""
+"""Runs handlers in tests, without the binary."""
 
-from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Mapping
-from contextlib import AsyncExitStack, ExitStack, nullcontext
+import warnings
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Iterator, Mapping
+from contextlib import AsyncExitStack, ExitStack, contextmanager, nullcontext
 from contextvars import copy_context
 from datetime import datetime
 from functools import partial
 from types import coroutine
 from typing import Any, cast
 
-from . import _constraints, _sql, _timers, aio
+from . import _constraints, _sql, _stored, aio
 from ._backlog import Backlog, Clock, Delivery
 from ._driver_choice import driver_of
-from ._drivers import AsyncTx, Driver, Tx
+from ._drivers import AsyncTx, Driver, NoTransactionError, Tx
 from ._handler import Handler, Kind, call, call_async
 from ._message import Received, continue_trace
 from ._options import handler_list
 from ._sync import _schema, enqueued, once
 from ._transactions import ask, ask_async
 
-__all__ = ["Clock", "adrain", "drain"]
+__all__ = ["Clock", "adrain", "areset", "drain", "reset"]
 
 
 def drain(
@@ -28,6 +29,7 @@ def drain(
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], None] | None = None,
+    committed: bool | None = None,
     now: datetime | None = None,
     clock: Clock | None = None,
     failures: list[Exception] | None = None,
@@ -40,6 +42,9 @@ def drain(
     handlers enqueue, but none that are expired or not due at `now`, or at the time of `clock`. The transaction's
     timers fire when they are due, one after the other, so the handler of one can cancel the next.
 
+    `committed=True` adds the messages and timers of committed transactions, as is always so on MySQL and SQLite.
+    Without it, this warns if it finds only such messages. `committed=False` turns the warning off.
+
     A handler's exception undoes its transaction and propagates. With `failures` it is retried instead, and the
     exception of its last attempt is appended to that list. With `clock`, retries and snoozes wait until they are due.
 
@@ -50,18 +55,27 @@ def drain(
     backlog = Backlog(given, options, now, clock, failures, schema, default_schema=partial(_schema, tx, None))
     handled = 0
     driver = driver_of(tx, is_async=False)
+    schema = backlog.schema
+
+    def refill() -> bool:
+        with _explain_committed():
+            own = enqueued(tx, schema=schema)
+        return backlog.refill(*_stored.run(driver, _stored.read(own, schema, bool(committed))))
+
     with ExitStack() as stack:
         if driver.outer_connection():
             stack.callback(driver.tx.commit)  # ends only the Session's part, which the first statement begins
-        while backlog.refill(enqueued(tx, schema=backlog.schema), _scheduled(driver, backlog.schema)):
+        while refill():
             if timer := backlog.take_timer():
-                _fire(driver, timer, backlog.schema)
+                _stored.run(driver, _stored.fire(timer, schema))
             _constraints.run(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
                 with backlog.settling(delivery), continue_trace(delivery.trace_headers):
-                    handled += copy_context().run(_deliver, driver, tx, delivery, backlog.schema)
+                    handled += copy_context().run(_deliver, driver, tx, delivery, schema)
                 if delivery.handler.kind is Kind.WITHOUT_TX:  # its rows stay, so a retry could not succeed
                     _constraints.run(driver, _constraints.CHECK)
+        if committed is None and not backlog.has_found_any:
+            _warn_of_committed(backlog, _stored.run(driver, _stored.unhandled(backlog.names, schema)))
     return handled
 
 
@@ -72,6 +86,7 @@ async def adrain(
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], Awaitable[object]] | None = None,
+    committed: bool | None = None,
     now: datetime | None = None,
     clock: Clock | None = None,
     failures: list[Exception] | None = None,
@@ -84,19 +99,65 @@ async def adrain(
     handled = 0
     driver = driver_of(tx, is_async=True)
     schema = backlog.schema
+
+    async def refill() -> bool:
+        with _explain_committed():
+            own = await aio.enqueued(tx, schema=schema)
+        return backlog.refill(*await _stored.run_async(driver, _stored.read(own, schema, bool(committed))))
+
     async with AsyncExitStack() as stack:
         if driver.outer_connection():
             stack.push_async_callback(driver.tx.commit)
-        while backlog.refill(await aio.enqueued(tx, schema=schema), await _scheduled_async(driver, schema)):
+        while await refill():
             if timer := backlog.take_timer():
-                await _fire_async(driver, timer, schema)
+                await _stored.run_async(driver, _stored.fire(timer, schema))
             await _constraints.run_async(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
                 with backlog.settling(delivery), continue_trace(delivery.trace_headers):
                     handled += await _in_copied_context(_deliver_async(driver, tx, delivery, schema))
                 if delivery.handler.kind is Kind.WITHOUT_TX:
                     await _constraints.run_async(driver, _constraints.CHECK)
+        if committed is None and not backlog.has_found_any:
+            _warn_of_committed(backlog, await _stored.run_async(driver, _stored.unhandled(backlog.names, schema)))
     return handled
+
+
+def reset(connection: Tx, /, *, schema: str | None = None) -> None:
+    """Delete all messages, timers and inbox records, so that a test starts clean. It is only for test databases.
+
+    It joins an open transaction, or else commits its own. It raises RuntimeError while a relay or worker is running.
+    """
+    driver = driver_of(connection, is_async=False)
+    with driver.block():
+        _stored.run(driver, _stored.reset(_schema(connection, schema)))
+
+
+async def areset(connection: AsyncTx, /, *, schema: str = "postrider") -> None:
+    """Like `reset`, for an async connection."""
+    driver = driver_of(connection, is_async=True)
+    async with driver.block():
+        await _stored.run_async(driver, _stored.reset(schema))
+
+
+@contextmanager
+def _explain_committed() -> Iterator[None]:
+    try:
+        yield
+    except NoTransactionError as error:
+        error.add_note("If the code under test commits, begin a transaction after it, and pass committed=True to drain")
+        raise
+
+
+def _warn_of_committed(backlog: Backlog, unhandled: list[_stored.Unhandled]) -> None:
+    """This is no error, because the messages may be those of another test."""
+    if missed := next(filter(backlog.would_take, unhandled), None):
+        warnings.warn(
+            f"drain found nothing in its transaction, but topic {missed.topic!r} has a committed message or timer that "
+            f"{missed.handler!r} has not handled: pass committed=True if the code under test commits, "
+            "or else committed=False",
+            RuntimeWarning,
+            stacklevel=3,
+        )
 
 
 @coroutine
@@ -114,28 +175,6 @@ def _in_copied_context(steps: Coroutine[Any, Any, int]) -> Generator[Any, None, 
                 awaited = context.run(steps.send, None)
     except StopIteration as end:
         return cast(int, end.value)
-
-
-def _scheduled(driver: Driver, schema: str) -> list[_timers.Timer]:
-    if driver.run(_timers.may_exist(schema)) != "true":
-        return []
-    return _timers.parse_scheduled(driver.run(_timers.scheduled(schema)))
-
-
-async def _scheduled_async(driver: Driver, schema: str) -> list[_timers.Timer]:
-    if await driver.run(_timers.may_exist(schema)) != "true":
-        return []
-    return _timers.parse_scheduled(await driver.run(_timers.scheduled(schema)))
-
-
-def _fire(driver: Driver, timer: Received, schema: str) -> None:
-    if driver.run(_timers.cancel(timer.topic, timer.key, timer.type, schema)) == "true":
-        driver.run(_timers.enqueue_fired(timer, schema))
-
-
-async def _fire_async(driver: Driver, timer: Received, schema: str) -> None:
-    if await driver.run(_timers.cancel(timer.topic, timer.key, timer.type, schema)) == "true":
-        await driver.run(_timers.enqueue_fired(timer, schema))
 
 
 def _deliver(driver: Driver, tx: Tx, delivery: Delivery, schema: str) -> int:
