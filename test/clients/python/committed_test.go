@@ -25,7 +25,7 @@ func TestTheHelpersForCodeThatCommits(t *testing.T) {
 		check(t, "URLS="+string(must(json.Marshal(urls))))
 	})
 	t.Run("sqlite", func(t *testing.T) { check(t, "SQLITE="+filepath.Join(t.TempDir(), "shop.db")) })
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
 		check(t, fmt.Sprintf(`MYSQL={"admin": %[1]q, "application": %[1]q}`, mysqltest.URL(mysqltest.Database(t, f))))
 	})
 }

@@ -11,26 +11,28 @@ from functools import partial
 from typing import Any, cast
 from uuid import UUID
 
-from . import _outcome, _seconds
+from . import _middleware, _outcome, _seconds
 from ._handler import Handler, Kind
-from ._message import Received, encode_time
+from ._message import Failure, Received, encode_time
 from ._options import HANDLER_KEYS, Given, HandlerConfig, Options, common_schema, handler_configs
 from ._skipped_time import SkippedTime
 from ._stored import Unhandled
 from ._timers import Timer
 
 _MAX_ROUNDS = 100
-_WORKER_ARGUMENTS = {"name", "topics", "handler", "database_url", "transaction", "stop", *Options.__optional_keys__}
+_WORKER_ARGUMENTS = {*HANDLER_KEYS, "database_url", "transaction", "stop", *Options.__optional_keys__}
 
 # The relay's defaults and limits.
 _RETRY: dict[str, Any] = {"max_attempts": 10, "initial": "1s", "factor": 2, "max": "5m"}
 _MIN_SNOOZE = timedelta(milliseconds=100)
+_EXPIRY = Failure("expired", "the message expired before it was handled")
 
 
 class State(Enum):
     PENDING = auto()
     SENT = auto()
     FAILED = auto()
+    EXPIRED = auto()
 
 
 @dataclass
@@ -40,7 +42,11 @@ class Progress:
     state: State = State.PENDING
     attempt: int = 1
     due: datetime | None = None
-    runs_alone: bool = False  # because its batch has failed
+    runs_alone: bool = False  # because its batch has failed, or it is given up
+    failure: Failure | None = None  # with one, the next call is for the give-up function
+
+    def give_up(self, failure: Failure) -> None:
+        self.failure, self.due, self.runs_alone = failure, None, True
 
 
 class Clock:
@@ -137,6 +143,7 @@ class Backlog:
                 schema = given.get("schema", schema)
                 own.append({key: given[key] for key in HANDLER_KEYS if key in given})
         self.handlers = handler_configs(own, cast(Options, options))
+        self.middleware = _middleware.checked(options.get("middleware", ()))
         self.names = [handler.name for handler in self.handlers]
         self.schema: str = common_schema(own, schema, default_schema)
         self.now = now
@@ -174,7 +181,7 @@ class Backlog:
         return first is not None
 
     def would_take(self, row: Unhandled) -> bool:
-        message = Received(row.topic, b"", type=row.type, id=UUID(int=0))
+        message = Received(row.topic, payload=b"", type=row.type, id=UUID(int=0))
         return any(handler.name == row.handler and _takes(handler, message) for handler in self.handlers)
 
     def take_timer(self) -> Received | None:
@@ -185,14 +192,15 @@ class Backlog:
         return timer
 
     def select(self, messages: list[Received], due: datetime, now: datetime) -> bool:
-        """Keep the messages that begin by `due`, and have not expired. Return whether a handler can take one."""
+        """Keep the messages that begin by `due`. Return whether a handler can take one."""
         current: dict[UUID, Received] = {}
         for message in messages:
             self.clock._enqueued_at.setdefault(message.id, self.clock._now())
-            has_begun = message.not_before is None or message.not_before <= due
-            has_expired = message.expires is not None and message.expires <= now
-            if has_begun and not has_expired:
+            if message.not_before is None or message.not_before <= due:
                 current.setdefault(message.id, message)
+        for message in current.values():
+            if message.expires is not None and message.expires <= now:
+                self.expire(message)
         self.messages = self.in_key_order(list(current.values()))
         if current.keys() - self.seen:
             self.rounds += 1
@@ -205,6 +213,17 @@ class Backlog:
                 text += ": if it schedules from datetime.now(), pass clock= instead of now="
             raise RuntimeError(text)
         return delivery is not None
+
+    def expire(self, message: Received) -> None:
+        """A message with a give-up function stays pending, and keeps its place in its key."""
+        for handler in self.handlers:
+            progress = self.progress(handler, message)
+            if progress.state is not State.PENDING or progress.failure:
+                continue
+            if handler.dispatch.can_give_up(message):
+                progress.give_up(_EXPIRY)
+            else:
+                progress.state = State.EXPIRED
 
     def in_key_order(self, messages: list[Received]) -> list[Received]:
         """Sort the messages of each key among themselves."""
@@ -258,14 +277,16 @@ class Backlog:
             waiting.add(message.key)
 
     def as_delivered(self, handler: HandlerConfig, message: Received, is_alone: bool) -> Received:
-        attempt = self.progress(handler, message).attempt
+        progress = self.progress(handler, message)
+        is_last = progress.failure is not None or progress.attempt >= _retry(handler)["max_attempts"]
         return replace(
             message,
             headers=dict(message.headers),
             not_before=None,
             expires=None,
-            attempt=attempt,
-            last_attempt=is_alone and attempt >= _retry(handler)["max_attempts"],  # a batch's error fails no message
+            attempt=progress.attempt,
+            last_attempt=is_alone and is_last,  # a batch's error fails no message
+            failure=progress.failure,
             enqueued_at=self.clock._enqueued_at[message.id],
         )
 
@@ -297,13 +318,25 @@ class Backlog:
         if result["outcome"] == "snooze":
             progress.due = now + max(timedelta(milliseconds=result["delay_ms"]), _MIN_SNOOZE)
         elif result["outcome"] == "permanent" or delivery.messages[0].last_attempt:
-            progress.state = State.FAILED
-            if self.failures is not None:
-                self.failures.append(error)
+            self.fail(delivery, progress, result["error"], error)
         else:
             if self.has_clock:
                 progress.due = now + _backoff(delivery.handler, progress.attempt)
             progress.attempt += 1
+
+    def fail(self, delivery: Delivery, progress: Progress, text: str, error: Exception) -> None:
+        """End the message, unless its give-up function is still to come."""
+        first = progress.failure
+        if first is None and delivery.handler.dispatch.can_give_up(delivery.messages[0]):
+            progress.attempt += 1
+            progress.give_up(Failure("failed", text))
+            return
+        if first is not None and first.error != text:
+            cause, error = error, RuntimeError(f"{first.error}; then its give-up function failed: {text}")
+            error.__cause__ = cause
+        progress.state = State.FAILED
+        if self.failures is not None:
+            self.failures.append(error)
 
 
 def _check_arguments(names: Iterable[str]) -> None:
@@ -314,7 +347,7 @@ def _check_arguments(names: Iterable[str]) -> None:
 def _takes(handler: HandlerConfig, message: Received) -> bool:
     patterns = (re.escape(topic).replace(r"\*\*", ".*").replace(r"\*", "[^.]*") for topic in handler.topics)
     has_topic = any(re.fullmatch(pattern, message.topic, re.DOTALL) for pattern in patterns)
-    return has_topic and not handler.dispatch.skips(message)
+    return has_topic and not handler.dispatch.ignores(message)
 
 
 def _retry(handler: HandlerConfig) -> dict[str, Any]:

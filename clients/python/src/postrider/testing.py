@@ -9,13 +9,14 @@ from functools import partial
 from types import coroutine
 from typing import Any, cast
 
-from . import _constraints, _sql, _stored, aio
+from . import _constraints, _middleware, _sql, _stored, aio
 from ._backlog import Backlog, Clock, Delivery
+from ._dispatch import Step, Typed
 from ._driver_choice import driver_of
 from ._drivers import AsyncTx, Driver, NoTransactionError, Tx
 from ._handler import Handler, Kind, call, call_async
 from ._message import Received, continue_trace
-from ._options import handler_list
+from ._options import HandlerConfig, handler_list
 from ._sync import _schema, enqueued, once
 from ._transactions import ask, ask_async
 
@@ -29,6 +30,7 @@ def drain(
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], None] | None = None,
+    give_up: Callable[[Any, Received], None] | None = None,
     committed: bool | None = None,
     now: datetime | None = None,
     clock: Clock | None = None,
@@ -39,19 +41,20 @@ def drain(
     """Run the handlers on the messages that the open transaction has enqueued, and return how many they handled.
 
     It takes the arguments of `work`. Each handler gets the messages of its topics once. That includes messages that
-    handlers enqueue, but none that are expired or not due at `now`, or at the time of `clock`. The transaction's
-    timers fire when they are due, one after the other, so the handler of one can cancel the next.
+    handlers enqueue, but none that are ignored, expired or not due at `now`, or at the time of `clock`. The
+    transaction's timers fire when they are due, one after the other, so the handler of one can cancel the next.
 
     `committed=True` adds the messages and timers of committed transactions, as is always so on MySQL and SQLite.
     Without it, this warns if it finds only such messages. `committed=False` turns the warning off.
 
     A handler's exception undoes its transaction and propagates. With `failures` it is retried instead, and the
     exception of its last attempt is appended to that list. With `clock`, retries and snoozes wait until they are due.
+    A message that would fail or expire goes to its give-up function. If that returns, it counts as handled.
 
     Each call starts with a copy of the test's context variables.
     Deferred constraints are checked after each call, except those that were violated before it.
     """
-    given = handler_list(handlers, name, topics, handler)
+    given = handler_list(handlers, name, topics, handler, give_up)
     backlog = Backlog(given, options, now, clock, failures, schema, default_schema=partial(_schema, tx, None))
     handled = 0
     driver = driver_of(tx, is_async=False)
@@ -71,7 +74,7 @@ def drain(
             _constraints.run(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
                 with backlog.settling(delivery), continue_trace(delivery.trace_headers):
-                    handled += copy_context().run(_deliver, driver, tx, delivery, schema)
+                    handled += copy_context().run(_deliver, driver, tx, delivery, backlog)
                 if delivery.handler.kind is Kind.WITHOUT_TX:  # its rows stay, so a retry could not succeed
                     _constraints.run(driver, _constraints.CHECK)
         if committed is None and not backlog.has_found_any:
@@ -86,6 +89,7 @@ async def adrain(
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], Awaitable[object]] | None = None,
+    give_up: Callable[[Any, Received], Awaitable[object]] | None = None,
     committed: bool | None = None,
     now: datetime | None = None,
     clock: Clock | None = None,
@@ -94,7 +98,7 @@ async def adrain(
     **options: Any,
 ) -> int:
     """Like `drain`, for an async connection and handlers."""
-    given = handler_list(handlers, name, topics, handler)
+    given = handler_list(handlers, name, topics, handler, give_up)
     backlog = Backlog(given, options, now, clock, failures, schema, default_schema=lambda: None)
     handled = 0
     driver = driver_of(tx, is_async=True)
@@ -114,7 +118,7 @@ async def adrain(
             await _constraints.run_async(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
                 with backlog.settling(delivery), continue_trace(delivery.trace_headers):
-                    handled += await _in_copied_context(_deliver_async(driver, tx, delivery, schema))
+                    handled += await _in_copied_context(_deliver_async(driver, tx, delivery, backlog))
                 if delivery.handler.kind is Kind.WITHOUT_TX:
                     await _constraints.run_async(driver, _constraints.CHECK)
         if committed is None and not backlog.has_found_any:
@@ -177,15 +181,12 @@ def _in_copied_context(steps: Coroutine[Any, Any, int]) -> Generator[Any, None, 
         return cast(int, end.value)
 
 
-def _deliver(driver: Driver, tx: Tx, delivery: Delivery, schema: str) -> int:
-    handler = delivery.handler
+def _deliver(driver: Driver, tx: Tx, delivery: Delivery, backlog: Backlog) -> int:
+    handler, schema = delivery.handler, backlog.schema
     lend = partial(nullcontext, tx)
     new = [m for m in delivery.messages if ask(lend, _sql.record(handler.name, m, schema)) == "true"]
     if not new:
         return 0
-    steps = handler.dispatch.steps(new)
-    if handler.kind is Kind.WITHOUT_TX:
-        call(*steps.pop())
 
     def handle(tx: Tx, _: Received) -> None:
         for message in new[1:]:
@@ -193,22 +194,22 @@ def _deliver(driver: Driver, tx: Tx, delivery: Delivery, schema: str) -> int:
         for function, argument in steps:
             call(function, tx, argument)
 
-    with driver.block():  # `once` does not accept the transaction of a TestCase
-        once(tx, handler.name, new[0], handle, schema=schema)
-        if handler.kind is not Kind.WITHOUT_TX:
-            _constraints.run(driver, _constraints.CHECK)
+    with _surrounded(handler, new, backlog) as steps:
+        if handler.kind is Kind.WITHOUT_TX:
+            call(*steps.pop())
+        with driver.block():  # `once` does not accept the transaction of a TestCase
+            once(tx, handler.name, new[0], handle, schema=schema)
+            if handler.kind is not Kind.WITHOUT_TX:
+                _constraints.run(driver, _constraints.CHECK)
     return len(new)
 
 
-async def _deliver_async(driver: Driver, tx: AsyncTx, delivery: Delivery, schema: str) -> int:
-    handler = delivery.handler
+async def _deliver_async(driver: Driver, tx: AsyncTx, delivery: Delivery, backlog: Backlog) -> int:
+    handler, schema = delivery.handler, backlog.schema
     lend = partial(nullcontext, tx)
     new = [m for m in delivery.messages if await ask_async(lend, _sql.record(handler.name, m, schema)) == "true"]
     if not new:
         return 0
-    steps = handler.dispatch.steps(new)
-    if handler.kind is Kind.WITHOUT_TX:
-        await call_async(*steps.pop())
 
     async def handle(tx: AsyncTx, _: Received) -> None:
         for message in new[1:]:
@@ -216,8 +217,22 @@ async def _deliver_async(driver: Driver, tx: AsyncTx, delivery: Delivery, schema
         for function, argument in steps:
             await call_async(function, tx, argument)
 
-    async with driver.block():
-        await aio.once(tx, handler.name, new[0], handle, schema=schema)
-        if handler.kind is not Kind.WITHOUT_TX:
-            await _constraints.run_async(driver, _constraints.CHECK)
+    with _surrounded(handler, new, backlog) as steps:
+        if handler.kind is Kind.WITHOUT_TX:
+            await call_async(*steps.pop())
+        async with driver.block():
+            await aio.once(tx, handler.name, new[0], handle, schema=schema)
+            if handler.kind is not Kind.WITHOUT_TX:
+                await _constraints.run_async(driver, _constraints.CHECK)
     return len(new)
+
+
+@contextmanager
+def _surrounded(handler: HandlerConfig, messages: list[Received], backlog: Backlog) -> Iterator[list[Step]]:
+    """Enter the middleware, and decode the messages inside it."""
+    dispatch = handler.dispatch
+    if isinstance(dispatch, Typed):
+        # This raises if a function is missing. In a worker the relay notices that, so no middleware does.
+        dispatch.steps([message for message in messages if dispatch.declaration_of(message) is None])
+    with _middleware.around(backlog.middleware, handler.name, messages):
+        yield dispatch.steps(messages)

@@ -91,21 +91,22 @@ class DrainTopics(django.test.TestCase):
         self.send("a", "b", "c")
         self.send("d", topic=refunds)
         handlers = [
-            refunds.handle("billing")(lambda tx, m: self.seen.append(m.data["name"])),
-            refunds.handle_without_tx("mail")(lambda m: self.seen.append(len(self.tx.atomic_blocks))),
-            self.topic.handle_batch("stats", batch_size=2)(lambda tx, ms: self.seen.append(len(ms))),
+            refunds.handle("billing", ignore=[""])(lambda tx, m: self.seen.append(m.data["name"])),
+            refunds.handle_without_tx("mail", ignore=["*"])(lambda m: self.seen.append(len(self.tx.atomic_blocks))),
+            self.topic.handle_batch("stats", batch_size=2, ignore=["refund"])(lambda tx, ms: self.seen.append(len(ms))),
         ]
         self.assertEqual([drain(self.tx, *handlers) for _ in range(2)], [5, 0])
         self.assertEqual(self.seen, [2, 1, "d", len(self.tx.atomic_blocks)])
         self.send("e", topic=Topic("never", dict, type="created"))
-        undeclared = "does not declare the type 'created'.* declare created, updated, snapshot, deleted"
-        self.assertRaisesRegex(ValueError, undeclared, drain, self.tx, *handlers)
+        missing = r'no function for topic "never", type "created": .* ignore=\["created"\]'
+        self.assertRaisesRegex(ValueError, missing, drain, self.tx, *handlers)
 
     def test_a_batch_calls_each_function_on_consecutive_messages_of_its_type(self):
         refunds, notes = self.topic.event("refund", dict), self.topic.event("note", dict)
         for name, topic in zip("abcde", [self.topic, notes, self.topic, refunds, self.topic], strict=True):
             self.send(name, topic=topic)
-        stats = self.topic.handle_batch("stats")(lambda tx, ms: self.seen.append([m.data["name"] for m in ms]))
+        declare = self.topic.handle_batch("stats", ignore=["note"])
+        stats = declare(lambda tx, ms: self.seen.append([m.data["name"] for m in ms]))
         drain(self.tx, stats, refunds.handle_batch("stats")(lambda tx, ms: self.seen.append(len(ms))))
         self.assertEqual(self.seen, [["a", "c"], 1, ["e"]])
 
@@ -193,17 +194,23 @@ class LikeTheRelay(django.test.TestCase):
         errors = {"error": Failure, "permanent": postrider.PermanentError, "snooze": lambda _: postrider.Snooze(1200)}
 
         def handle(tx, messages):
-            names = " ".join(m.data for m in messages)
-            outcome = next(outcomes.get(names, iter([])), "ok")
-            attempts = (f"{m.data} #{m.attempt}{' last' if m.last_attempt else ''}" for m in messages)
+            names, failure = " ".join(m.data for m in messages), messages[0].failure
+            outcome = next(outcomes.get(f"give up {names}" if failure else names, iter([])), "ok")
+            attempts = [f"{m.data} #{m.attempt}{' last' if m.last_attempt else ''}" for m in messages]
+            if failure:
+                attempts.append(f"given up as {failure.state}")
             calls.append(f"{', '.join(attempts)}: {outcome}")
             if outcome != "ok":
                 raise errors[outcome](names)
 
-        if "batch_size" in case["handler"]:
-            handler = topic.handle_batch("steps", **case["handler"])(handle)
+        def handle_one(*arguments):
+            handle(None, arguments[-1:])
+
+        options = case["handler"] | {"give_up": handle_one if case["handler"].get("give_up") else None}
+        if "batch_size" in options:
+            handler = topic.handle_batch("steps", **options)(handle)
         else:
-            handler = topic.handle_without_tx("steps", **case["handler"])(lambda m: handle(None, [m]))
+            handler = topic.handle_without_tx("steps", **options)(handle_one)
         clock = Clock()
         for step in case["steps"]:
             calls, failures = [], []
@@ -211,7 +218,7 @@ class LikeTheRelay(django.test.TestCase):
             clock.advance(timedelta(seconds=step.get("advance", 0)))
             drain(connections["admin"], handler, clock=clock, failures=failures)
             self.assertEqual(sorted(calls, key=lambda call: call[0]), step.get("calls", []), step)
-            self.assertEqual(list(map(str, failures)), step.get("failed", []), step)
+            self.assertEqual([str(error.__cause__ or error) for error in failures], step.get("failed", []), step)
 
     def write(self, topic, step):
         tx, now = connections["admin"], datetime.now(UTC)
