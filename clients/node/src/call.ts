@@ -23,6 +23,8 @@ export class Call {
   onAbandon?: (terminated: boolean) => void;
   /** Why the call was cancelled. */
   cancelled?: Error;
+  /** Whether that was for its timeout, rather than for a stop or a rebalance. */
+  hasTimedOut = false;
   /** Whether the give-up function has been called. A call can also succeed because the inbox has its message. */
   gaveUp = false;
   /** Runs until the inbox record is written, and again once the call is cancelled. */
@@ -59,6 +61,7 @@ export class Call {
   cancel(reason: Error): void {
     if (this.cancelled) return;
     this.cancelled = reason;
+    this.hasTimedOut = performance.now() - (this.begunAt ?? Infinity) >= this.timeoutMs;
     this.deadline.dropIfRunning();
     this.deadline.start(); // for its COMMIT or ROLLBACK
     this.onCancel?.(reason);

@@ -132,6 +132,8 @@ function possiblyFromDatabase(error: unknown): DriverError[] {
 export const isSocketError = (error: unknown): boolean =>
   possiblyFromDatabase(error).some((e) => socketCodes.test(String(e.code)));
 
+export const isDisconnection = (error: unknown): boolean => isOutage(error) || isSocketError(error);
+
 /** Returns a failure to connect that may be the database's. */
 export const connectFailureOf = (error: unknown): DriverError | undefined =>
   possiblyFromDatabase(error).find((e) => e.syscall === 'connect' || e.syscall === 'getaddrinfo');

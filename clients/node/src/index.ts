@@ -12,6 +12,7 @@ export { work, type Worker } from './work.js';
 export { PermanentError, Snooze, UnavailableError } from './outcomes.js';
 export type { WorkOptions } from './work-options.js';
 export type { GivenUp, Handler, Received } from './typed-handler.js';
+export type { HandlerCall, Middleware } from './middleware.js';
 export type { HandlerOptions } from './handler-options.js';
 export type { Transaction } from './drivers.js';
 export type { Failure, Message, NewMessage } from './message.js';

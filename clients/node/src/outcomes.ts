@@ -12,6 +12,9 @@ export interface Result {
   incomplete?: string[];
 }
 
+/** `cause` is what was thrown. */
+export type Delivered = Result & { cause?: unknown };
+
 // Not instanceof, because an application can load this package twice: imported and required.
 const mark = Symbol.for('postrider.outcome');
 

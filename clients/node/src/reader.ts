@@ -9,6 +9,8 @@ import type { Open } from './transaction.js';
 /** Outlives a call of `drain`, so that a later one sees the same time. */
 const clockTimes = new Map<string, number>();
 
+export const forgetClockTimes = (): void => clockTimes.clear();
+
 // The time tells apart the messages of tests that use the same id.
 const keyOf = (row: Row): string => `${row.id} ${row.created_at}`;
 

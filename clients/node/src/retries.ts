@@ -32,6 +32,11 @@ const histories = new Map<string, History>();
 /** Numbers the messages in the order in which they became due. It outlives a call too. */
 const positions = new Map<string, number>();
 
+export function forgetRetries(): void {
+  histories.clear();
+  positions.clear();
+}
+
 /** The relay's defaults. */
 const defaults = { maxAttempts: 10, initialMs: 1000, factor: 2, maxMs: 300_000 };
 

@@ -1,9 +1,8 @@
 // Runs a handler that has no transaction. The relay checks and writes its inbox.
 
 import type { Call } from './call.js';
-import type { Delivered } from './delivery.js';
 import type { Incoming } from './message.js';
-import { resultOf } from './outcomes.js';
+import { type Delivered, resultOf } from './outcomes.js';
 import type { Runner } from './typed-handler.js';
 
 export class SideEffects {

@@ -1,15 +1,19 @@
 // Runs handlers in tests, without a relay.
 
+import { AsyncResource } from 'node:async_hooks';
 import { Call } from './call.js';
+import { deleteData, unhandledEvents } from './committed.js';
 import { withConstraintCheck } from './constraints.js';
 import type { Options, Transaction } from './drivers.js';
-import { ignores, noFunction, takes } from './events.js';
+import { type Event, ignores, noFunction, takes } from './events.js';
 import { checkNames } from './handler-options.js';
 import { onceEach, promised } from './inbox.js';
+import { safeLog } from './log.js';
 import { type Failure, type Incoming, refuse } from './message.js';
-import { requestedBy, resultOf } from './outcomes.js';
-import { Reader } from './reader.js';
-import { Retries, type Stored } from './retries.js';
+import { checkMiddleware, type Middleware, surround } from './middleware.js';
+import { type Delivered, requestedBy, resultOf } from './outcomes.js';
+import { forgetClockTimes, Reader } from './reader.js';
+import { forgetRetries, Retries, type Stored } from './retries.js';
 import { type AnyHandler, runnersOf, sameName } from './runners.js';
 import { clearTimeout, setTimeout } from './timers.js';
 import type { PgClient } from './topic.js';
@@ -17,8 +21,13 @@ import { inTraceOfBatch } from './trace.js';
 import type { Runner } from './typed-handler.js';
 
 interface DrainOptions extends Options {
-  /** Also handles messages of committed transactions. It needs SELECT on the message tables. Always so on MySQL. */
+  /**
+   * Also handles messages of committed transactions. It needs SELECT on the message tables. Always so on MySQL.
+   * Without this option, `drain` warns if it finds only committed messages. With false, it does not.
+   */
   committed?: boolean;
+  /** Functions around each call, as for `work`. */
+  middleware?: readonly Middleware[];
   /**
    * The test's clock. It decides which timers, scheduled messages, snoozes and retries are due, and which have expired.
    * It is also the `enqueuedAt` of the messages that handlers enqueue.
@@ -59,8 +68,9 @@ export function drain<Tx extends PGliteTransaction>(
   options?: DrainOptions,
 ): Promise<number>;
 export async function drain(tx: Transaction, handlers: Drained<never>, given: DrainOptions = {}): Promise<number> {
-  checkNames('drain', given, ['committed', 'now', 'retry', 'schema']);
-  const options = { ...given, now: given.now == null ? undefined : new Date(given.now) };
+  checkNames('drain', given, ['committed', 'middleware', 'now', 'retry', 'schema']);
+  const middleware = checkMiddleware(given.middleware);
+  const options = { ...given, middleware, now: given.now == null ? undefined : new Date(given.now) };
   if (Number.isNaN(options.now?.getTime())) refuse('drain: now must be a valid Date');
   const readers = new Map<string | undefined, Reader>();
   const routes = runnersOf([handlers].flat()).map((runner) => {
@@ -76,11 +86,25 @@ export async function drain(tx: Transaction, handlers: Drained<never>, given: Dr
   const clocked = options.now ? [...readers.values()] : [];
   for (const reader of clocked) await reader.read();
   try {
-    return await runUntilIdle(routes, [...readers.values()]);
+    const handled = await runUntilIdle(routes, [...readers.values()]);
+    if (options.committed === undefined && !routes.some((route) => route.hasMessages))
+      for (const route of routes) if (await route.warnOfCommitted()) break;
+    return handled;
   } catch (error) {
     for (const reader of clocked) await reader.read().catch(() => undefined); // the transaction may have ended
     throw error;
   }
+}
+
+/**
+ * Deletes all messages, timers and inbox records, so that a test starts clean. **Use it only on a database for tests.**
+ * `db` is a pool, a connection or a transaction of the tables' owner. Rejects while a relay or worker is running there.
+ */
+export async function reset(db: object, options: Options = {}): Promise<void> {
+  checkNames('reset', options, ['schema']);
+  await deleteData(db, options);
+  forgetRetries();
+  forgetClockTimes();
 }
 
 async function runUntilIdle(routes: TestRoute[], readers: Reader[]): Promise<number> {
@@ -103,6 +127,8 @@ async function runUntilIdle(routes: TestRoute[], readers: Reader[]): Promise<num
 /** One handler during one call of `drain`. */
 class TestRoute {
   handled = 0;
+  /** Whether it has seen a message of its topics, due or not. */
+  hasMessages = false;
   readonly schema?: string;
   private readonly retries: Retries;
   /** The ids that the inbox knows. */
@@ -114,7 +140,7 @@ class TestRoute {
     private readonly tx: Transaction,
     readonly runner: Runner,
     private readonly reader: Reader,
-    private readonly options: DrainOptions,
+    private readonly options: DrainOptions & { middleware: readonly Middleware[] },
   ) {
     this.schema = reader.schema;
     this.retries = new Retries(runner);
@@ -124,11 +150,14 @@ class TestRoute {
     const { runner, retries } = this;
     const size = runner.batchSize ?? 1;
     const batch: Stored[] = [];
-    for (const next of retries.inOrder(this.due(await this.reader.read()))) {
+    const own = (await this.reader.read()).filter(({ message }) => this.subscribesTo(message));
+    this.hasMessages ||= own.length > 0;
+    for (const next of retries.inOrder(this.due(own))) {
       if (!this.isReady(next)) continue;
       const isTaken = takes(runner.events, next.message);
-      // What an earlier call has handled must not take a place in a batch, or fail for lack of a function.
-      if ((size > 1 || !isTaken) && (await this.reader.isRecorded(runner.name, next.message.id))) {
+      // What an earlier call has handled must not take a place in a batch, reach middleware, or lack a function.
+      const mustBeNew = size > 1 || this.options.middleware.length > 0 || !isTaken;
+      if (mustBeNew && (await this.reader.isRecorded(runner.name, next.message.id))) {
         this.seen.add(next.message.id);
       } else if (isTaken && !retries.failureOf(next)) {
         if (batch.push(next) === size) await this.runBatch(batch.splice(0));
@@ -140,13 +169,27 @@ class TestRoute {
     await this.runBatch(batch);
   }
 
+  /** The code under test has probably committed. An error would be a guess: an earlier test may have left the message. */
+  async warnOfCommitted(): Promise<boolean> {
+    const { name, events } = this.runner;
+    const unhandled = await unhandledEvents(this.tx, name, { schema: this.schema });
+    const found = unhandled.find((event) => this.subscribesTo(event) && !ignores(events, event));
+    if (!found) return false;
+    process.emitWarning(
+      `postrider: drain found no message in its transaction, but topic ${found.topic} has a committed message or timer for handler ${name}: pass { committed: true } to handle it, or { committed: false } to leave it`,
+    );
+    return true;
+  }
+
+  private subscribesTo({ topic }: Event): boolean {
+    return this.runner.topics.some((pattern) => matches(pattern, topic));
+  }
+
   /** Scheduled messages come last, in the order of their times. */
-  private due(all: Stored[]): Stored[] {
-    const { topics, events } = this.runner;
+  private due(own: Stored[]): Stored[] {
     const now = this.options.now ?? new Date();
-    return all
-      .filter(({ message: m }) => topics.some((pattern) => matches(pattern, m.topic)) && !ignores(events, m))
-      .filter(({ message: m }) => (m.notBefore ?? now) <= now)
+    return own
+      .filter(({ message: m }) => !ignores(this.runner.events, m) && (m.notBefore ?? now) <= now)
       .filter((stored) => (stored.message.expires ?? Infinity) > now || this.retries.expire(stored))
       .sort((a, b) => Number(a.message.notBefore ?? 0) - Number(b.message.notBefore ?? 0));
   }
@@ -187,18 +230,37 @@ class TestRoute {
     }
   }
 
-  private async run(batch: Stored[]): Promise<void> {
+  private async run(stored: Stored[]): Promise<void> {
+    const batch = stored.map((each) => this.incomingOf(each, stored.length === 1));
+    const inner = {
+      runner: this.runner,
+      batch,
+      run: () => this.deliver(batch),
+      isFailure: ({ outcome }: Delivered) => outcome !== 'ok',
+      log: safeLog(),
+    };
+    // As in a worker, each call has a scope of its own, so that `enterWith` cannot reach the next one.
+    const delivered = await new AsyncResource('postrider.message').runInAsyncScope(() =>
+      inTraceOfBatch(batch, () => surround(this.options.middleware, inner)),
+    );
+    if (delivered.outcome !== 'ok') throw delivered.cause;
+  }
+
+  private async deliver(batch: Incoming[]): Promise<Delivered> {
     const { tx, runner, schema } = this;
     const ids = batch.map(({ message }) => message.id);
-    const storedOf = (id: string): Stored => batch[ids.indexOf(id)] as Stored;
-    const handle = (fresh: string[]): PromiseLike<unknown> => {
-      const incoming = fresh.map((id) => this.incomingOf(storedOf(id), batch.length === 1));
-      const run = (): Promise<void> => this.runHandler(incoming);
-      return inTraceOfBatch(incoming, () => withConstraintCheck(tx, runner.name, run));
+    const handle = (fresh: string[]): Promise<void> => {
+      const incoming = fresh.map((id) => batch[ids.indexOf(id)] as Incoming);
+      return withConstraintCheck(tx, runner.name, () => this.runHandler(incoming));
     };
-    const fresh = await onceEach(tx, runner.name, ids, handle, { schema });
-    this.handled += fresh.length;
-    for (const id of ids) this.seen.add(id);
+    try {
+      const fresh = await onceEach(tx, runner.name, ids, handle, { schema });
+      this.handled += fresh.length;
+      for (const id of ids) this.seen.add(id);
+      return { outcome: 'ok' };
+    } catch (cause) {
+      return { outcome: 'error', cause };
+    }
   }
 
   private async runHandler(incoming: Incoming[]): Promise<void> {

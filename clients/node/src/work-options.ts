@@ -16,6 +16,7 @@ import {
 } from './handler-options.js';
 import type { LogRecord } from './log.js';
 import { refuse } from './message.js';
+import { checkMiddleware, type Middleware } from './middleware.js';
 import { type Pool, poolKind } from './pool.js';
 import { runnersOf, sameName, type Subscription } from './runners.js';
 import type { SslOptions } from './tls.js';
@@ -44,6 +45,8 @@ interface WorkerSettings extends Options, HandlerOptions {
   signals?: readonly NodeJS.Signals[];
   /** Receives the relay's log and the handlers' errors. The default writes to stderr. */
   log?: (record: LogRecord) => void;
+  /** Functions around each call of each handler, the first outermost. Use them for error trackers, spans and logs. */
+  middleware?: readonly Middleware[];
 }
 
 interface OwnTransactions<Tx> {
@@ -93,6 +96,7 @@ const known = [
   'binary',
   'signals',
   'log',
+  'middleware',
   'pool',
   'poolSize',
   'ssl',
@@ -109,6 +113,7 @@ export interface Checked extends Options {
   databaseUrl: string;
   poolSize?: number;
   handlers: CheckedHandler[];
+  middleware: readonly Middleware[];
 }
 
 /** The relay checks the settings. */
@@ -141,7 +146,14 @@ export function checkOptions(o: AnyOptions): Checked {
   const { poolSize } = o;
   if (poolSize !== undefined && !(Number.isInteger(poolSize) && poolSize > 0))
     refuse('poolSize must be a positive integer: the most connections that the pool behind transaction opens');
-  return { databaseUrl, poolSize, schema: commonSchema(o, runners), handlers: runners.map((r) => withDefaults(r, o)) };
+  const handlers = runners.map((runner) => withDefaults(runner, o));
+  return {
+    databaseUrl,
+    poolSize,
+    schema: commonSchema(o, runners),
+    handlers,
+    middleware: checkMiddleware(o.middleware),
+  };
 }
 
 function listedRunners(o: AnyOptions): Runner[] {
