@@ -54,9 +54,14 @@ function postgresTables(db: object, options: Options): Tables {
   };
 }
 
+// The application can share the schema, and have a table such as outbox or log_2026. Ours have a payload of our type.
+const isOurs = `(relname !~ '^(log_|outbox)' OR EXISTS (SELECT FROM pg_catalog.pg_attribute
+  JOIN pg_catalog.pg_type AS t ON t.oid = atttypid WHERE attrelid = c.oid AND typname = 'message_payload'))`;
+
 async function tablesWhere(condition: string, db: object, options: Options): Promise<string[]> {
   const sql = `SELECT coalesce(string_agg(relname, ','), '') AS v FROM pg_catalog.pg_class AS c
-    JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace WHERE nspname = $1::text AND relkind = 'r' AND ${condition}`;
+    JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace WHERE nspname = $1::text AND relkind = 'r'
+      AND ${isOurs} AND ${condition}`;
   return String(await driverOf(db).value(sql, options.schema || 'postrider')).split(',');
 }
 

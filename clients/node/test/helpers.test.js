@@ -10,14 +10,16 @@ import { vectors } from './vectors.js';
 const errors = { error: failure, permanent: new PermanentError('refused'), snooze: new Snooze(1200) };
 
 function handlerOf(steps, { handler: o, outcomes = {} }, calls) {
-  const handle = async (_, messages) => {
-    const outcome = outcomes[messages.map((m) => m.data).join(' ')]?.shift() ?? 'ok';
-    const attempts = messages.map((m) => `${m.data} #${m.attempt}${m.lastAttempt ? ' last' : ''}`);
-    calls.push(`${attempts.join(', ')}: ${outcome}`);
+  const attemptOf = (m) => `${m.data} #${m.attempt}${m.lastAttempt ? ' last' : ''}`;
+  async function play(name, call) {
+    const outcome = outcomes[name]?.shift() ?? 'ok';
+    calls.push(`${call}: ${outcome}`);
     if (outcome !== 'ok') throw errors[outcome];
-  };
+  }
+  const handle = (_, messages) => play(messages.map((m) => m.data).join(' '), messages.map(attemptOf).join(', '));
+  const giveUp = (_, m) => play(`give up ${m.data}`, `${attemptOf(m)}, given up as ${m.failure.state}`);
   const backoff = { initialSeconds: o.retry_initial, factor: o.retry_factor, maxSeconds: o.retry_max };
-  const options = { maxAttempts: o.max_attempts, order: o.order, onFailure: o.on_failure, backoff };
+  const options = { maxAttempts: o.max_attempts, order: o.order, onFailure: o.on_failure, backoff, giveUp: o.give_up ? giveUp : undefined };
   if (o.batch_size) return steps.handleBatch('steps', handle, { ...options, batchSize: o.batch_size });
   return steps.handle('steps', (tx, m) => handle(tx, [m]), options);
 }

@@ -102,6 +102,24 @@ describe('recipes', () => {
     assert.deepEqual(notified.mock.calls.map((call) => JSON.parse(call.arguments[1].body).cents), [2]);
   });
 
+  test("the guide's notify reports an outage as unavailable, and its charge is given up", async (t) => {
+    const [{ orders, refunds }, { handlers }, { charge }] = await Promise.all(['topics', 'handlers', 'charge'].map((name) => import(`./${name}.mjs`)));
+    const tx = new pg.Client(databaseUrl);
+    await tx.connect();
+    t.after(() => tx.end());
+    await tx.query('BEGIN; CREATE TABLE budget (cents int CHECK (cents >= 0)); INSERT INTO budget VALUES (3); CREATE TABLE unpaid (id text, why text)');
+    for (const [id, cents] of [['dear', 5], ['cheap', 2]]) await orders.enqueue(tx, 'a', { id, cents });
+    await refunds.enqueue(tx, 'a', { id: 'a', cents: 2, at: new Date(0) });
+    assert.equal(await drain(tx, charge, { retry: true }), 2);
+    assert.deepEqual((await tx.query("SELECT cents, id FROM budget, unpaid WHERE why LIKE '%check constraint%'")).rows, [{ cents: 1, id: 'dear' }]);
+    const fetched = t.mock.method(globalThis, 'fetch');
+    const respond = (status) => async () => new Response(null, { status });
+    for (const [fetch, name] of [[() => Promise.reject(new TypeError('fetch failed')), 'UnavailableError'], [respond(503), 'UnavailableError'], [respond(400), 'Error']]) {
+      fetched.mock.mockImplementation(fetch);
+      await assert.rejects(drain(tx, handlers.at(-1)), { name });
+    }
+  });
+
   test('a Knex migration', async (t) => {
     const db = require('knex')({ client: 'pg', connection: databaseUrl, migrations: { loadExtensions: ['.mjs'] } });
     t.after(() => db.destroy());

@@ -4,8 +4,18 @@ import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
 import type { Kysely, Transaction as KyselyTransaction } from 'kysely';
 import type { PoolConnection, Pool as MysqlPool } from 'mysql2/promise';
 import type { Pool, PoolClient } from 'pg';
-import { type Handler, type Message, type Received, topic, type Topic, transaction, work } from 'postrider';
-import { drain } from 'postrider/testing';
+import {
+  type GivenUp,
+  type Handler,
+  type Message,
+  type Middleware,
+  type Received,
+  topic,
+  type Topic,
+  transaction,
+  work,
+} from 'postrider';
+import { drain, reset } from 'postrider/testing';
 import { z } from 'zod';
 import type { Prisma, PrismaClient } from './generated/index.js';
 
@@ -93,6 +103,35 @@ orders.handleWithoutTx('mail', () => undefined, { batchSize: 2 });
 orders.handleWithoutTx('mail', () => undefined, { order: 'fifo' });
 // @ts-expect-error the query is not returned
 orders.handle('billing', (tx) => void tx.query(''));
+
+const note = (tx: PoolClient, { data, failure }: GivenUp<Order>) => tx.query('', [data.id, failure.error]);
+orders.handle('billing', (tx) => tx.query(''), { ignore: [refunds.type, '*'], giveUp: note });
+orders.handleBatch('stats', (tx) => tx.query(''), {
+  giveUp: (tx, { data, failure }) => tx.query('', [data.id, failure.state satisfies 'failed' | 'expired']),
+}) satisfies Handler<PoolClient>;
+orders.handleWithoutTx('mail', () => undefined, { giveUp: ({ data, failure }) => data.id + failure.error });
+// @ts-expect-error a give-up function for other data
+refunds.handle('billing', (tx) => tx.query(''), { giveUp: note });
+// @ts-expect-error a give-up function for another driver
+orders.handle('billing', (tx: PoolConnection) => tx.execute(''), { giveUp: note });
+// @ts-expect-error this handler has no transaction
+orders.handleWithoutTx('mail', () => undefined, { giveUp: note });
+// @ts-expect-error only a give-up function surely has a failure
+orders.handleWithoutTx('mail', ({ failure }) => failure.error);
+// @ts-expect-error a list of types
+orders.handleWithoutTx('mail', () => undefined, { ignore: '*' });
+const timed: Middleware = async ({ handler, messages }, next) => [handler, messages[0]?.failure?.state, await next()];
+await work({
+  pool,
+  middleware: [timed, (_, next) => next()],
+  handlers: [
+    { name: 'a', topics: ['a'], handler: (tx) => tx.query(''), giveUp: (tx, m) => tx.query('', [m.failure.error]) },
+  ],
+});
+await transaction(pool, (tx) => drain(tx, billing, { committed: true, middleware: [timed] }));
+await reset(pool);
+// @ts-expect-error only a handler ignores types
+await work({ pool, handlers: [mail], ignore: ['*'] });
 
 // With another library, the type of tx is named once for the worker, or else in the handler.
 const { DATABASE_URL: databaseUrl } = process.env;

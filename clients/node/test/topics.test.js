@@ -4,44 +4,15 @@ import { createHook } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { after, before, test } from 'node:test';
+import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cancel, enqueued, migrate, once, PermanentError, Snooze, topic, transaction, work } from 'postrider';
 import { drain } from 'postrider/testing';
 import { z } from 'zod';
-import { cli, endPool, failure, hello, list, until } from './calls.js';
+import { cli, failure, hello, until } from './calls.js';
+import { databaseUrl, effect, effects, expect, inSeconds, isMysql, listed, pool, poolOf, quickly, rolledBack, send, start } from './database.js';
 
 const require = createRequire(import.meta.url);
-const databaseUrl = process.env.DATABASE_URL;
-const isMysql = databaseUrl.startsWith('mysql');
-const poolOf = (settings) => (isMysql ? require('mysql2/promise').createPool(settings) : new (require('pg').Pool)(settings).on('error', () => {}));
-const pool = poolOf(isMysql ? databaseUrl : { connectionString: databaseUrl });
-before(async () => {
-  await migrate(pool, { shards: 1 });
-  await pool.query('CREATE TABLE effects (n SERIAL, topic text, body text)');
-});
-after(() => endPool(pool));
-
-const rowsOf = (result) => result.rows ?? result[0];
-const effect = (tx, m) => tx.query(`INSERT INTO effects (topic, body) VALUES ('${m.topic}', '${m.data.id ?? m.data}')`);
-const effects = async (name, db = pool) => rowsOf(await db.query(`SELECT body FROM effects WHERE topic = '${name}' ORDER BY n`)).map((row) => row.body);
-const expect = (name, want) => until(async () => assert.deepEqual(await effects(name), want));
-const listed = (name, state, pattern) => until(async () => assert.match(await list(databaseUrl, name, state), pattern));
-const send = (...pairs) => transaction(pool, async (tx) => {
-  for (const [target, data] of pairs) await target.enqueue(tx, 'k', data);
-});
-const rolledBack = (run) => assert.rejects(transaction(pool, (tx) => run(tx).then(() => Promise.reject(failure))), (error) => {
-  assert.ifError(error === failure ? null : error);
-  return true;
-});
-const quickly = { backoff: { initialSeconds: 0.001 } };
-const inSeconds = (seconds) => new Date(Date.now() + 1000 * seconds);
-
-async function start(t, handlers, more) {
-  const worker = await work({ pool, handlers, log() {}, ...more });
-  t.after(worker.stop);
-  return worker;
-}
 
 function script(name, text) {
   writeFileSync(name, `#!/usr/bin/env bash\n${text}\n`, { mode: 0o755 });
@@ -71,22 +42,17 @@ test('drain runs each kind of handler, and splits a batch', () => rolledBack(asy
   const handlers = [
     orders.handleBatch('stats', note('orders'), { batchSize: 4 }),
     refunds.handleBatch('stats', note('refunds')),
-    refunds.handleWithoutTx('mail', ({ data }) => void calls.push(['mail', data])),
-    orders.handle('billing', effect),
+    refunds.handleWithoutTx('mail', ({ data }) => void calls.push(['mail', data]), { ignore: [''] }),
+    orders.handle('billing', effect, { ignore: ['refunded'] }),
   ];
   for (const [i, target] of [orders, orders, refunds, orders, orders].entries()) await target.enqueue(tx, 'k', i);
   assert.deepEqual([await drain(tx, handlers), await drain(tx, handlers)], [10, 0]);
   assert.deepEqual(calls, [['orders', 0, 1], ['refunds', 2], ['orders', 3], ['orders', 4], ['mail', 2]]);
   assert.deepEqual(await effects('drained', tx), ['0', '1', '3', '4']);
 
-  const onlyAlone = (name) => orders.handleBatch(name, async (_, messages) => assert.equal(messages.length, 1, 'too many'));
+  const onlyAlone = (name) => orders.handleBatch(name, async (_, messages) => assert.equal(messages.length, 1, 'too many'), { ignore: ['*'] });
   await assert.rejects(drain(tx, onlyAlone('strict')), /too many/);
   assert.equal(await drain(tx, onlyAlone('retried'), { retry: true }), 4);
-}));
-
-test('the error for a type of a captured table names all four', () => rolledBack(async (tx) => {
-  await topic('rows', { type: 'created' }).enqueue(tx, 'k', {});
-  await assert.rejects(drain(tx, topic('rows').handle('rows', effect)), /declare created, updated, snapshot, deleted/);
 }));
 
 test("drain's clock ends delays, snoozes and backoff, and keys wait for them", () => rolledBack(async (tx) => {
@@ -189,16 +155,14 @@ test('in drain a batch is never the last attempt', () => rolledBack(async (tx) =
 test('added fields and event types lose nothing while an old handler runs', async (t) => {
   const Order = z.object({ id: z.string() });
   const old = topic('shop', Order);
-  old.event('viewed');
   const orders = require('postrider').topic('shop', Order.extend({ coupon: z.string().optional() })); // a second copy of the package
   const [views, refunds] = [orders.event('viewed'), orders.event('refunded', Order)];
   await send([orders, { id: 'a', coupon: 'new' }], [views, { id: 'skipped' }], [refunds, { id: 'b' }], [orders, { id: 'c' }]);
-  const worker = await start(t, [old.handle('shop', effect, { maxAttempts: 2, onFailure: 'hold', ...quickly })]);
-  await listed('shop', 'failed', /topic shop does not declare the type \\"refunded\\"/);
+  const worker = await start(t, [old.handle('shop', effect, { maxAttempts: 1, ignore: ['viewed'] })]);
+  await until(async () => assert.match(await cli(databaseUrl, 'list', '--state', 'retrying,pending', '--json'), /add the option ignore: \[\\"refunded\\"\]/));
   await worker.stop();
   assert.deepEqual(await effects('shop'), ['a']);
-  await start(t, [orders.handle('shop', effect, { onFailure: 'hold' }), refunds.handle('shop', effect)]);
-  await cli(databaseUrl, 'retry', '--route', 'shop', '--state', 'failed', '--yes');
+  await start(t, [orders.handle('shop', effect), refunds.handle('shop', effect)]);
   await expect('shop', ['a', 'b', 'c']);
 });
 
@@ -307,6 +271,7 @@ test('typed options become route settings that the relay accepts', async (t) => 
   })];
   assert.deepEqual((await startLine({ pool, handlers, maxAttempts: 4, rate: 1 })).handlers, [{
     name: 'options', topics: ['options'], timeout_ms: 1500, transaction: false,
+    events: { taken: [{ topic: 'options', type: '' }], ignored: [] },
     route: {
       concurrency: 2, retry: { max_attempts: 4, initial: '500ms', factor: 3, max: '60000ms', jitter: 0 }, rate: 10, total_rate: 20,
       order: 'key', on_failure: 'hold', start: 'now', tenant_header: 'tenant', inbox_retention: '2592000000ms',

@@ -10,7 +10,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/npm"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -78,6 +80,15 @@ func TestTheGuideForNode(t *testing.T) {
 	if code := app.Terminate(); code != 0 {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
+}
+
+// It runs twice, so that the second run must delete what the first has committed.
+func TestTheGuidesTestOfCodeThatCommits(t *testing.T) {
+	shell(t, installedProject(t), `psql "$TEST_DATABASE_URL" -Xc 'CREATE TABLE invoices (order_id text, cents int); CREATE TABLE sales (cents int)'
+		node --test-reporter=spec request.test.mjs
+		node --test-reporter=spec request.test.mjs
+		[ "$(psql "$TEST_DATABASE_URL" -XAtc 'SELECT count(*) FROM postrider.log_0')" = 1 ]`,
+		"TEST_DATABASE_URL="+pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
 }
 
 // An application with its own server and signal listener serves the worker's probes, and lets a running call finish.

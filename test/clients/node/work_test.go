@@ -34,6 +34,23 @@ func TestTypedTopics(t *testing.T) {
 	})
 }
 
+func TestGivingUpMiddlewareAndReset(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	const files = "--test --test-isolation=none give-up.test.js middleware.test.js reset.test.js" // they share the database
+	dir := installedProject(t)
+	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, dir, files, pgtest.Database(t)) })
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		runOn(t, dir, files, mysqltest.URL(mysqltest.Database(t, f)))
+	})
+}
+
+func TestSentryGetsEachFailedCall(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	runOn(t, installedProject(t), "sentry.test.js", pgtest.Database(t))
+}
+
 func TestLentConnections(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
