@@ -87,12 +87,6 @@ export function checkGiveUp(name: string, giveUp: unknown): void {
   if (giveUp !== undefined && typeof giveUp !== 'function') refuse(`handler ${name}: giveUp must be a function`);
 }
 
-/** Behind a broker or a webhook, nothing tells the consumer that a message would fail. */
-export function refuseGiveUp(caller: string, options: object | undefined): void {
-  if ((options as { giveUp?: unknown } | undefined)?.giveUp !== undefined)
-    refuse(`${caller} has no option giveUp, because only a worker gives messages up: run the handler with work`);
-}
-
 export function checkNames(owner: string, options: object, known: string[]): void {
   for (const name of Object.keys(options)) {
     if (!known.includes(name)) refuse(`${owner} has no option ${name}; its options are ${known.join(', ')}`);

@@ -2,7 +2,6 @@ import { rememberDatabase } from './addresses.js';
 import { databaseOf } from './database.js';
 import type { Options, Transaction } from './drivers.js';
 import { survived } from './errors.js';
-import { refuseGiveUp } from './handler-options.js';
 import { column, refuse, uuid } from './message.js';
 import { tracked, tracking } from './unfinished.js';
 
@@ -26,7 +25,8 @@ export function once<Tx extends Transaction, M extends { id: string }>(
   options?: Options,
 ): Promise<boolean> {
   async function run(): Promise<boolean> {
-    refuseGiveUp('once', options);
+    if (options && 'giveUp' in options)
+      refuse('once has no option giveUp, because only a worker gives messages up: run the handler with work');
     const fresh = await onceEach(tx, nameOf(consumer), [uuid(message?.id)], () => handler(tx, message), options);
     return fresh.length > 0;
   }

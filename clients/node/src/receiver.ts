@@ -5,7 +5,6 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { failedToReachDatabase } from './addresses.js';
 import { has } from './drivers.js';
 import { isFromDatabase, isOutage, isSocketError } from './errors.js';
-import { refuseGiveUp } from './handler-options.js';
 import type { Message } from './message.js';
 import { requestedBy } from './outcomes.js';
 import { settingsOf, tooLarge, verifyWebhook, WebhookError, type WebhookOptions } from './webhook.js';
@@ -37,7 +36,6 @@ export function webhookReceiver(
   handler: (message: Message) => unknown,
 ): Receiver {
   const { keys, maxBytes } = settingsOf(options);
-  refuseGiveUp('webhookReceiver', options);
   async function serve(request: IncomingMessage | Request): Promise<Reply> {
     const challenge = isFetch(request)
       ? request.headers.get('webhook-challenge')

@@ -94,5 +94,5 @@ test('ignore and giveUp are refused where they cannot work', async () => {
   await assert.rejects(work({ pool, handlers, giveUp }), /giveUp cannot stand beside handlers/);
   await assert.rejects(work({ pool, handlers, ignore: ['*'] }), /work has no option ignore/);
   await rolledBack((tx) => assert.rejects(once(tx, 'billing', { id: randomUUID() }, giveUp, { giveUp }), /only a worker gives messages up/));
-  assert.throws(() => webhookReceiver({ secrets: [`whsec_${randomBytes(32).toString('base64')}`], giveUp }, giveUp), /only a worker gives messages up/);
+  assert.throws(() => webhookReceiver({ secrets: [`whsec_${randomBytes(32).toString('base64')}`], giveUp }, giveUp), /has no option giveUp/);
 });

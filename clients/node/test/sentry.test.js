@@ -10,7 +10,6 @@ import * as Sentry from '@sentry/node';
 import { Snooze, topic, transaction } from 'postrider';
 import { until } from './calls.js';
 import { pool } from './database.js';
-import { start } from './observed.mjs';
 
 /** Returns the events that the SDK sends. An envelope is a header, and then a header and a body for each item. */
 async function mockSentry(t) {
@@ -23,12 +22,13 @@ async function mockSentry(t) {
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   t.after(() => server.close());
-  Sentry.init({ dsn: `http://key@127.0.0.1:${server.address().port}/1` });
+  process.env.SENTRY_DSN = `http://key@127.0.0.1:${server.address().port}/1`;
   return events;
 }
 
 test('each failed call is reported with the tag that its handler has set, and no snooze is', async (t) => {
   const events = await mockSentry(t);
+  const { start } = await import('./observed.mjs');
   await pool.query('CREATE TABLE seats (id text UNIQUE DEFERRABLE INITIALLY DEFERRED)');
   const bookings = topic('bookings');
   const orders = ['a', 'b', 'c', 'd', 'e'];

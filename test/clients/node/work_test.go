@@ -37,11 +37,10 @@ func TestTypedTopics(t *testing.T) {
 func TestGivingUpMiddlewareAndReset(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	const files = "--test --test-isolation=none give-up.test.js middleware.test.js reset.test.js" // they share the database
 	dir := installedProject(t)
-	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, dir, files, pgtest.Database(t)) })
+	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, dir, "one-database.js", pgtest.Database(t)) })
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
-		runOn(t, dir, files, mysqltest.URL(mysqltest.Database(t, f)))
+		runOn(t, dir, "one-database.js", mysqltest.URL(mysqltest.Database(t, f)))
 	})
 }
 
