@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
 import { enqueue, enqueued, forget, lockKeys, once, topic } from 'postrider';
+import { drain, reset } from 'postrider/testing';
 import { calls, checkTimers, failure, never, refused, rollBack } from './calls.js';
 import { drivers } from './drivers.js';
 
@@ -46,6 +47,11 @@ for (const [way, url] of [['direct', process.env.DATABASE_URL], ['pooled', proce
       }));
 
       test('timers', () => rollBack(d, checkTimers));
+
+      test("with an application's privileges, drain finds nothing and reset is refused", async () => {
+        await rollBack(d, async (tx) => assert.equal(await drain(tx, topic('sent').handleWithoutTx('never', assert.ifError)), 0));
+        await assert.rejects(reset(d.db), /connect as their owner/);
+      });
 
       test('rolled back', () => rollBack(d, (tx) => enqueue(tx, never)));
 

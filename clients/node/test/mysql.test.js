@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { after, describe, test } from 'node:test';
 import { cancel, enqueue, enqueued, forget, lockKeys, migrate, once, schedule } from 'postrider';
+import { reset } from 'postrider/testing';
 import { calls, checkTimers, failure, never, refused, rollBack } from './calls.js';
 import { mysqlDrivers, pooled, prisma } from './mysql-drivers.js';
 import './mysql-order.test.js';
@@ -41,6 +42,11 @@ for (const { name, d, admin } of connected) {
     }));
 
     test('timers', () => rollBack(d, checkTimers));
+
+    test('reset, rolled back', async () => {
+      await assert.rejects(reset(d.db), /connect as their owner/);
+      await rollBack(admin, (tx) => reset(tx).then(async () => assert.deepEqual(await enqueued(tx), [])));
+    });
 
     test('a replaced timer leaves nothing behind', async () => {
       const timer = { topic: 'replaced', key: name, id, payload: Buffer.alloc(0), notBefore: new Date('2200-01-01') };

@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
 import { enqueue, enqueued, migrate, topic, transaction, work } from 'postrider';
-import { drain } from 'postrider/testing';
+import { drain, reset } from 'postrider/testing';
 import { cli, never, refused, until } from './calls.js';
 import { drivers } from './drivers.js';
 
@@ -68,6 +68,7 @@ describe('recipes', () => {
     await migrate(lite);
     await assert.rejects(enqueue(lite, never), refused);
     for (const each of [lite, db]) {
+      await reset(each);
       assert.equal(await each.transaction((tx) => enqueue(tx, never).then(() => drain(tx, { name: 'a', topics: ['**'], async handler() {} }))), 1);
     }
   });
@@ -145,6 +146,12 @@ describe('recipes', () => {
       }
       const worker = await work({ name: 'a', topics: ['a'], databaseUrl, transaction: d.transaction, handler, log() {}, route: { retry: { initial: '1ms' } } });
       await until(async () => assert.deepEqual([await column(`SELECT 1 FROM invoices WHERE order_id = '${id}'`), calls], [[1], 2])).finally(worker.stop);
+      const warn = t.mock.method(process, 'emitWarning', () => {});
+      const drainOther = () => d.transaction((tx) => drain(tx, { name: 'b', topics: ['a'], handler }));
+      await drainOther();
+      await reset(d.db);
+      await drainOther();
+      assert.equal(warn.mock.calls.filter((call) => /committed message/.test(call.arguments[0])).length, 1);
     });
   }
 

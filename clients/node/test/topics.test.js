@@ -159,10 +159,11 @@ test('added fields and event types lose nothing while an old handler runs', asyn
   const [views, refunds] = [orders.event('viewed'), orders.event('refunded', Order)];
   await send([orders, { id: 'a', coupon: 'new' }], [views, { id: 'skipped' }], [refunds, { id: 'b' }], [orders, { id: 'c' }]);
   const worker = await start(t, [old.handle('shop', effect, { maxAttempts: 1, ignore: ['viewed'] })]);
-  await until(async () => assert.match(await cli(databaseUrl, 'list', '--state', 'retrying,pending', '--json'), /add the option ignore: \[\\"refunded\\"\]/));
+  await until(async () => assert.match(await cli(databaseUrl, 'list', '--state', 'retrying', '--json'), /add the option ignore: \[\\"refunded\\"\]/));
   await worker.stop();
   assert.deepEqual(await effects('shop'), ['a']);
   await start(t, [orders.handle('shop', effect), refunds.handle('shop', effect)]);
+  await cli(databaseUrl, 'retry', '--route', 'shop', '--state', 'retrying', '--yes'); // instead of waiting 10 s
   await expect('shop', ['a', 'b', 'c']);
 });
 
