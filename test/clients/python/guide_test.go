@@ -17,7 +17,7 @@ import (
 func section(t *testing.T, heading string) string {
 	t.Helper()
 	var pages string
-	for _, page := range []string{"python.md", "python-recipes.md", "python-testing.md"} {
+	for _, page := range []string{"python.md", "python-recipes.md", "python-testing.md", "python-errors.md"} {
 		pages += string(must(os.ReadFile("../../../docs/guide/" + page)))
 	}
 	_, text, found := strings.Cut(pages, "\n## "+heading+"\n")

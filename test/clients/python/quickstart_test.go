@@ -45,10 +45,11 @@ func (p project) checkWorker(t *testing.T) {
 	address := fmt.Sprint("127.0.0.1:", must(reserve.Ports(1))[0])
 	worker := p.start(t, p.follow(t, strings.ReplaceAll(section(t, "Workers"), "127.0.0.1:9090", address))[0])
 	worker.Said("mailed 4711 in attempt 1")
-	const query = `SELECT string_agg(consumer, ' ' ORDER BY consumer), (TABLE revenue) FROM postrider.inbox`
+	const query = `SELECT string_agg(consumer, ' ' ORDER BY consumer), (TABLE revenue), (SELECT reason FROM unpaid) FROM postrider.inbox`
 	programs.Eventually(t, "each handler has run", nil, func() error {
 		got := p.sh(t, `psql "$DATABASE_URL" -XAtc "`+query+`"`)
-		return programs.Unless(got == "billing export mail stats|990\n", "the inbox and the revenue are %q", got)
+		return programs.Unless(got == "billing charge export mail stats|990|PermanentError: the credit is too low\n",
+			"the inbox, the revenue and the unpaid order are %q", got)
 	})
 	client := http.Client{Timeout: programs.Patience}
 	for _, path := range []string{"/readyz", "/metrics"} {

@@ -1,13 +1,9 @@
 """Logs a handler's errors without flooding the log."""
 
-import logging
 import threading
 import time
 
 from ._relay import log
-
-# Middleware sees the same exceptions. An error tracker that gets them there can leave out this logger.
-_exception_log = logging.getLogger("postrider.calls")
 
 _WINDOW_SECONDS = 60
 _MAX_LINES = 10
@@ -30,8 +26,7 @@ class FailureLog:
         suffix = f" ({left_out} earlier failures were left out)" if left_out else ""
         if stack:
             suffix += f"\nThe handler is at:\n{stack}"
-        logger = log if error is None else _exception_log
-        logger.error("handler failed route=%r %s error=%r%s", self.route, subject, text, suffix, exc_info=error)
+        log.error("handler failed route=%r %s error=%r%s", self.route, subject, text, suffix, exc_info=error)
 
     def admit(self, text: str) -> bool:
         now = time.monotonic()

@@ -37,6 +37,8 @@ class Surrounded:
             yield
             self.has_run = True
             self.shown = _exception_of(attempt)
+            if isinstance(self.shown, Exception):
+                attempt.error = self.shown  # the log gets the same object, so that an error tracker reports it once
             if self.shown is not None:
                 raise self.shown
 

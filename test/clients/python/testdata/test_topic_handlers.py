@@ -75,6 +75,44 @@ class BatchWorker(TopicWorker):
     def names(self):
         return [[name for name, *_ in batch] for batch in self.seen]
 
+    def deliver(self, *batches):
+        """Return the outcomes of exactly these batches. A script sends them, because the relay's depend on timing."""
+
+        def message(step):
+            payload = b64encode(json.dumps({"name": step}).encode()).decode()
+            fields = {
+                "id": str(self.ids[step]),
+                "topic": self.name,
+                "key": "k",
+                "type": "",
+                "content_type": "",
+                "headers": {},
+                "attempt": 1,
+                "last_attempt": False,
+                "enqueued_at": "2026-01-05T10:00:00.000000Z",
+            }
+            return {**fields, "payload": payload}
+
+        script = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory()), "relay")
+        script.write_text(SCRIPT)
+        script.chmod(0o700)
+        with script.with_suffix(".deliveries").open("w") as file:
+            for number, steps in enumerate(batches):
+                line = {
+                    "type": "deliver",
+                    "call": number,
+                    "handler": self.name,
+                    "inbox": self.name,
+                    "ask_after_ms": 2**53,
+                }
+                print(json.dumps({**line, "messages": list(map(message, steps))}), file=file)
+        results = script.with_suffix(".results")
+        results.touch()
+        self.options["binary"] = script
+        with self:
+            self.until(lambda: results.read_text().count("\n") == len(batches))
+        return [json.loads(line)["outcome"] for line in results.read_text().splitlines()]
+
     def note(self, messages):
         self.seen.append([(m.data.name, m.attempt, m.last_attempt) for m in messages])
         return map(self.raw, messages)
@@ -120,38 +158,6 @@ read -r stop
 
 
 class Batches(unittest.TestCase):
-    def deliver(self, w, *batches):
-        """Return the outcomes of exactly these batches. A script sends them, because the relay's depend on timing."""
-
-        def message(step):
-            payload = b64encode(json.dumps({"name": step}).encode()).decode()
-            fields = {
-                "id": str(w.ids[step]),
-                "topic": w.name,
-                "key": "k",
-                "type": "",
-                "content_type": "",
-                "headers": {},
-                "attempt": 1,
-                "last_attempt": False,
-                "enqueued_at": "2026-01-05T10:00:00.000000Z",
-            }
-            return {**fields, "payload": payload}
-
-        script = Path(self.enterContext(tempfile.TemporaryDirectory()), "relay")
-        script.write_text(SCRIPT)
-        script.chmod(0o700)
-        with script.with_suffix(".deliveries").open("w") as file:
-            for number, steps in enumerate(batches):
-                line = {"type": "deliver", "call": number, "handler": w.name, "inbox": w.name, "ask_after_ms": 2**53}
-                print(json.dumps({**line, "messages": list(map(message, steps))}), file=file)
-        results = script.with_suffix(".results")
-        results.touch()
-        w.options["binary"] = script
-        with w:
-            w.until(lambda: results.read_text().count("\n") == len(batches))
-        return [json.loads(line)["outcome"] for line in results.read_text().splitlines()]
-
     def test_each_driver_records_and_handles_the_new_messages_together(self):
         for kind in KINDS:
             with self.subTest(kind):
@@ -162,7 +168,7 @@ class Batches(unittest.TestCase):
                 with closing(holder):
                     record(w.name, w.ids["held"], using="writer")
                     batches = ["known", "b", "a", "b"], ["c", "poison"], ["c", "held"], ["a", "b"], ["c", "d"]
-                    self.assertEqual(self.deliver(w, *batches), ["ok", "error", "held", "ok", "ok"])
+                    self.assertEqual(w.deliver(*batches), ["ok", "error", "held", "ok", "ok"])
                 self.assertEqual(w.names(), [["b", "a"], ["c", "poison"], ["c", "d"]])
                 self.assertEqual(w.handled(), ["b", "a", "c", "d"])
                 self.assertIn("will be split: ValueError: bad order", "".join(w.lines))
@@ -330,22 +336,26 @@ class Events(unittest.TestCase):
     def work(self, *handlers, **options):
         postrider.work(*handlers, database_url=URL, transaction=ATOMIC, once=True, **options)
 
-    def test_the_events_of_a_key_stay_in_order_and_others_are_skipped(self):
+    def test_the_events_of_a_key_stay_in_order_and_others_are_ignored(self):
         orders = new_topic()
         refunds, notes = orders.event("refund", dict), orders.event("note", dict)
         for topic, value in (orders, Step("a")), (notes, {}), (orders, Step("b")), (refunds, {}), (orders, Step("c")):
             send(topic, value)
         single, batches, raw = [], [], []
         self.work(
-            *(topic.handle(orders.name)(lambda tx, m: single.append(m.data)) for topic in (orders, refunds)),
             *(
-                topic.handle_batch(orders.name + "s")(lambda tx, ms: batches.extend(m.data for m in ms))
+                topic.handle(orders.name, ignore=["*"])(lambda tx, m: single.append(m.data))
                 for topic in (orders, refunds)
+            ),
+            *(
+                topic.handle_batch(orders.name + "s", ignore=ignore)(lambda tx, ms: batches.extend(m.data for m in ms))
+                for topic, ignore in ((orders, ["note"]), (refunds, ["unused"]))
             ),
             {"name": orders.name + "r", "topics": [orders.name], "handler": lambda tx, m: raw.append(m)},
         )
         self.assertEqual(single, [Step("a"), Step("b"), {}, Step("c")])
         self.assertEqual(batches, single)
+        self.assertEqual(admin(f"SELECT count(*) FROM postrider.inbox WHERE consumer = '{orders.name}'"), [(4,)])
         self.assertEqual([(m.attempt, m.last_attempt) for m in raw], [(1, False)] * 5)
         self.assertLess(abs(datetime.now(UTC) - raw[0].enqueued_at), timedelta(hours=1))
 
@@ -355,6 +365,7 @@ class Events(unittest.TestCase):
             added: int
 
         old = new_topic()
+        old.event("refund", Step)  # to declare a type is not to ignore it
         new = Topic(old.name, NewStep)
         refunds = new.event("refund", Step)
         send(new, NewStep("a", 1))
@@ -367,7 +378,7 @@ class Events(unittest.TestCase):
 
         with self.assertLogs("postrider") as logs:
             self.work(old.handle(old.name, retry_initial=3600)(handle))
-        self.assertIn("does not declare the type 'refund'", "".join(logs.output))
+        self.assertIn('type "refund": deploy one, or add the option ignore=["refund"]', "".join(logs.output))
         self.assertEqual(seen, [Step("a")])
         retry = ["postrider", "retry", "--route", old.name, "--state", "retrying", "--yes"]
         subprocess.run(retry, env={**os.environ, "POSTRIDER_DB": URL}, check=True, capture_output=True)

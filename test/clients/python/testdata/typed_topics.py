@@ -1,5 +1,7 @@
 """mypy checks this file; nothing runs it. It also fails if a line that ignores an error has none."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, TypedDict, assert_type
@@ -10,7 +12,7 @@ import psycopg
 import psycopg_pool
 import pydantic
 
-from postrider import Handler, Received, Topic, aio, once, work
+from postrider import Call, Failure, Handler, Received, Topic, aio, once, work
 from postrider.testing import adrain, drain
 
 
@@ -74,7 +76,16 @@ def bill(tx: psycopg.Connection, message: Received[Order]) -> None:
 def mail(message: Received[Order]) -> None: ...
 
 
-@orders.handle_batch("stats", batch_size=500)
+def mark_failed(tx: psycopg.Connection, message: Received[Order]) -> None:
+    assert_type(message.failure, Failure | None)
+
+
+@contextmanager
+def report(call: Call) -> Iterator[None]:
+    yield
+
+
+@orders.handle_batch("stats", batch_size=500, give_up=mark_failed, ignore=["*"])
 def count(tx: psycopg.Connection, messages: list[Received[Order]]) -> None: ...
 
 
@@ -91,11 +102,14 @@ def wrong_handlers() -> None:
     orders.handle_batch("a")(bill)  # type: ignore[arg-type]
     orders.handle("a", batch_size=1)  # type: ignore[call-arg]
     orders.handle("a", order="fifo")  # type: ignore[arg-type]
+    orders.handle("a", ignore="order.refunded")  # type: ignore[arg-type]
+    orders.handle("a", give_up=of_refunds)  # type: ignore[arg-type]
+    orders.handle_without_tx("a", give_up=of_refunds)  # type: ignore[arg-type]
 
 
 async def workers(tx: psycopg.Connection, other: asyncpg.Connection, message: Received[Order]) -> None:
     handlers: list[Handler] = [bill, mail, count]
-    work(*handlers, database_url="", once=True)
+    work(*handlers, database_url="", once=True, middleware=[report])
     work(bill, mail, count, database_url="")
     await aio.work(refund, database_url="")
     drain(tx, bill, mail, count)

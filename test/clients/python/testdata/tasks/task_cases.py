@@ -271,11 +271,19 @@ class Configuration(SimpleTestCase):
             {"OPTIONS": {"max_attempts": 0}},
             {"OPTIONS": {"database": "unknown"}},
             {"OPTIONS": []},
+            {"OPTIONS": {"give_up": print}},
+            {"OPTIONS": {"ignore": ["*"]}},
             {"QUEUES": ["default", "a queue"]},
         ]:
             with self.subTest(entries), backend(**entries):
                 self.assertEqual(self.ids(), ["postrider.E002"])
-        for worker in [], {"once": True}, {"shutdown_timeout": "5s"}, {"settings": {"schema": "other"}}:
+        for worker in (
+            [],
+            {"once": True},
+            {"shutdown_timeout": "5s"},
+            {"middleware": "a.b"},
+            {"settings": {"schema": "other"}},
+        ):
             with self.subTest(worker), override_settings(POSTRIDER={"WORKER": worker}):
                 self.assertEqual(self.ids(), ["postrider.E001"])
         with mock.patch.object(connections["default"], "vendor", "oracle"):
@@ -306,7 +314,7 @@ class Configuration(SimpleTestCase):
     def test_a_route_does_not_run_without_one_of_its_handlers(self):
         self.install({"views.py": declaring("mail", topic="refunds")})
         import_module("extra.views")
-        self.assertRaisesRegex(CommandError, "extra.views.handle .* would be skipped", work_without_database)
+        self.assertRaisesRegex(CommandError, "extra.views.handle is part of the route", work_without_database)
 
     def test_a_decorated_handler_is_not_missed(self):
         text = "from django.db import transaction\nfrom store import handlers\nmail = transaction.atomic(handlers.mail)"
@@ -318,5 +326,7 @@ class Configuration(SimpleTestCase):
         self.assertRaisesRegex(CommandError, "has no handlers", work, "store.models")
         self.assertRaisesRegex(CommandError, "expected a module", work, "store.tasks.write")
         self.assertRaisesRegex(CommandError, "call_command", call_command, "postrider_work", "--reload")
+        with override_settings(POSTRIDER={"WORKER": {"middleware": ["store.missing"]}}):
+            self.assertRaisesRegex(CommandError, r'"middleware"\]: cannot import .store.missing', work)
         with override_settings(TASKS={}, INSTALLED_APPS=["postrider.django"]):
             self.assertRaisesRegex(CommandError, "found no handlers and no tasks", work)

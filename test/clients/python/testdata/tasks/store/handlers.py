@@ -18,12 +18,12 @@ def refund(tx, message):
     note(f"refund {message.key}")
 
 
-@orders.handle_without_tx("mail")
+@orders.handle_without_tx("mail", ignore=["order.refunded"])
 def mail(message):
     note(f"mail {message.key}, atomic: {connection.in_atomic_block}")
 
 
-@orders.handle_batch("stats")
+@orders.handle_batch("stats", ignore=["*"])
 def count(tx, messages):
     for message in messages:
         note(f"count {message.key}, atomic: {connection.in_atomic_block}")

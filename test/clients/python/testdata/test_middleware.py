@@ -1,0 +1,142 @@
+"""What middleware sees of a worker's calls, and what it can change."""
+
+import asyncio
+import threading
+import unittest
+from contextlib import asynccontextmanager, closing, contextmanager, suppress
+
+from django.db import connections
+from opentelemetry import baggage, context
+from test_topic_handlers import ATOMIC, BatchWorker, CallWorker, Step, new_topic, record, send
+from test_worker import MAIN, URL, Worker, setUpModule  # noqa: F401 (unittest calls setUpModule)
+
+import postrider
+
+
+class Watcher:
+    """A middleware that notes each call's exception, or None."""
+
+    def __init__(self):
+        self.errors = []
+
+    @contextmanager
+    def __call__(self, call):
+        try:
+            yield
+        except BaseException as error:
+            self.errors.append(error)
+            raise
+        self.errors.append(None)
+
+    def kinds(self):
+        return [error and type(error) for error in self.errors]
+
+
+@contextmanager
+def meddle(call):
+    """Raise before the step "refused", after a success, and instead of any exception."""
+    if b"refused" in call.messages[0].payload:
+        raise postrider.PermanentError("refused")
+    try:
+        yield
+    except BaseException as error:
+        raise postrider.UnavailableError("replaced") from error
+    raise OSError("too late")
+
+
+class Outcomes(unittest.TestCase):
+    def outcomes(self, kind, *middleware):
+        w = BatchWorker(kind, [], middleware=middleware)
+        holder = connections["writer"]
+        holder.set_autocommit(False)
+        with closing(holder):
+            record(w.name, w.ids["held"], using="writer")
+            return w, w.deliver(["a", "b"], ["poison"], ["commit"], ["held"], ["refused"])
+
+    def test_swallowing_an_error_hides_it_from_nobody(self):
+        for kind in MAIN:
+            with self.subTest(kind):
+                outer = Watcher()
+                _, outcomes = self.outcomes(kind, outer, lambda call: suppress(BaseException))
+                self.assertEqual(outcomes, ["ok", "error", "permanent", "held", "ok"])
+                self.assertEqual(outer.kinds(), [None, ValueError, ValueError, asyncio.CancelledError, None])
+
+    def test_its_error_replaces_only_that_of_a_handler_that_has_committed_nothing(self):
+        for kind in MAIN:
+            with self.subTest(kind):
+                outer = Watcher()
+                w, outcomes = self.outcomes(kind, outer, meddle)
+                self.assertEqual(outcomes, ["ok", "unavailable", "permanent", "held", "permanent"])
+                self.assertEqual(w.handled(), ["a", "b", "commit"])
+                self.assertIsNone(outer.errors[0])
+                self.assertIn("middleware failed after a successful call", "".join(w.lines))
+
+    def test_a_stop_is_no_failure_but_an_exit_is(self):
+        for kind in MAIN:
+            watcher = Watcher()
+            with self.subTest(kind):
+                with Worker(kind, ["exit", "wait"], middleware=[watcher], shutdown_timeout=0.05) as w:
+                    w.until(lambda w=w: w.calls["wait"])
+                self.assertEqual(watcher.kinds(), [RuntimeError, None, asyncio.CancelledError])
+
+    def test_it_can_replace_the_error_of_a_handler_without_a_transaction(self):
+        @contextmanager
+        def give_no_second_try(call):
+            try:
+                yield
+            except ConnectionRefusedError as error:
+                raise postrider.PermanentError("no mail today") from error
+
+        for kind in MAIN:
+            with self.subTest(kind), CallWorker(kind, ["network", "a"], middleware=[give_no_second_try]) as w:
+                w.until(lambda w=w: w.inbox() == 1)
+                self.assertEqual(w.seen, [("network", 1), ("a", 1)])
+
+
+class Surroundings(unittest.TestCase):
+    def test_it_surrounds_handlers_and_give_up_functions_in_their_thread_and_trace(self):
+        topic, seen, watcher, error = new_topic(), [], Watcher(), postrider.PermanentError()
+
+        @contextmanager
+        def trace(call):
+            [message] = call.messages
+            seen.append((call.handler, message.attempt, bool(message.failure), baggage.get_baggage("a")))
+            token = context.attach(baggage.set_baggage("thread", threading.get_ident()))
+            try:
+                yield
+            finally:
+                context.detach(token)
+
+        def note(tx, message):
+            seen.append(baggage.get_baggage("thread") == threading.get_ident())
+
+        @topic.handle(topic.name, give_up=note, ignore=["*"])
+        def handle(tx, message):
+            note(tx, message)
+            raise error
+
+        send(topic.event("ignored", Step), Step("a"))
+        with ATOMIC():
+            topic.enqueue(connections["admin"], "k", Step("b"), headers={"baggage": "a=b"})
+        postrider.work(handle, database_url=URL, transaction=ATOMIC, once=True, middleware=[watcher, trace])
+        self.assertEqual(seen, [(topic.name, 1, False, "b"), True, (topic.name, 2, True, "b"), True])
+        self.assertEqual(watcher.errors, [error, None])
+
+    def test_what_would_fail_every_call_is_refused(self):
+        def undecorated(call):
+            yield
+
+        @asynccontextmanager
+        async def awaited(call):
+            yield
+
+        handler = new_topic().handle_without_tx("a")(print)
+        for text, middleware in {
+            "must be a list": meddle,
+            r"middleware\[1\] must be a function that takes the call": [meddle, lambda call, next: None],
+            r"middleware\[0\] must be a function": ["tracking.report"],
+            "decorate it with": [undecorated],
+            "is async": [awaited],
+        }.items():
+            with self.subTest(text), self.assertRaisesRegex(TypeError, text):
+                postrider.work(handler, database_url=URL, transaction=ATOMIC, once=True, middleware=middleware)
