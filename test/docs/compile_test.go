@@ -10,7 +10,7 @@ import (
 // compiledFiles have the pieces of Go that the pages show.
 var compiledFiles = []string{
 	"../../examples/*/*.go", "../../*/example*_test.go", "testdata/snippets/*.go", "testdata/operate/*.go",
-	"capture_handler_test.go", "../program/mysql/token_recipe_test.go",
+	"capture_handler_test.go", "error_tracker_test.go", "../program/mysql/token_recipe_test.go",
 }
 
 // Each block of Go is a whole file that compiles, or a piece of one of compiledFiles.

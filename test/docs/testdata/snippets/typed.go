@@ -3,7 +3,6 @@ package snippets
 import (
 	"context"
 	"errors"
-	"log"
 	"testing"
 	"time"
 
@@ -53,18 +52,21 @@ func workAllKinds(ctx context.Context, pool *pgxpool.Pool) error {
 	return postrider.Work(ctx, pool, postrider.Options{},
 		Orders.Handle("billing", bill),
 		Refunds.Handle("billing", refund),
-		Orders.HandleWithoutTx("mail", mail, postrider.HandlerOptions{MaxAttempts: 5, OnFailure: "release"}),
-		Orders.HandleBatch("stats", count, postrider.HandlerOptions{BatchSize: 500, Order: "none"}),
+		Orders.GiveUp("billing", markUnbilled),
+		Orders.HandleWithoutTx("mail", mail, postrider.HandlerOptions{MaxAttempts: 5}).Ignoring("order.refunded"),
+		Orders.HandleBatch("stats", count, postrider.HandlerOptions{BatchSize: 500, Order: "none"}).Ignoring("*"),
 	)
+}
+
+// markUnbilled runs in place of bill when a message would fail or expire.
+func markUnbilled(ctx context.Context, tx pgx.Tx, m postrider.Received[Order]) error {
+	_, err := tx.Exec(ctx, `UPDATE orders SET billing_error = $2 WHERE id = $1`, m.Data.ID, m.Failure.Error)
+	return err
 }
 
 // mail has no transaction, and runs at least once.
 func mail(ctx context.Context, m postrider.Received[Order]) error {
-	err := sendConfirmation(ctx, m.Data)
-	if err != nil && m.LastAttempt {
-		log.Printf("giving up on order %s of %s", m.Data.ID, m.EnqueuedAt)
-	}
-	return err
+	return sendConfirmation(ctx, m.Data)
 }
 
 // count gets many messages in one transaction.
