@@ -96,6 +96,7 @@ func TestOnMySQL(t *testing.T) {
 }
 
 func testStore[Tx any](t *testing.T, s outboxtest.Schema, db any, inserter outbox.Inserter[Tx], store inbox.Store[Tx]) {
+	defer testReset(t, s, db, inserter, store)
 	defer testTimers(t, s, db, inserter, store)
 	defer testWorker(t, s, db, inserter, store)
 	defer testDeliver(t, s, db, inserter, store)

@@ -29,6 +29,7 @@ type database interface {
 	store
 	// enqueued returns the messages of the open transaction.
 	enqueued(ctx context.Context) ([]outbox.Message, error)
+	reset(ctx context.Context) error
 }
 
 func (s Schema) open(ctx context.Context, db any) (store, error) {

@@ -25,10 +25,9 @@ const (
 // tables is a store in PostgreSQL or SQLite. The tables of both have the same columns.
 type tables struct {
 	timerTable
-	query     queryFunc
-	name      func(table string) string // the table's name in SQL
-	idLiteral string                    // format for the bytes of an ID
-	ownRows   string                    // condition for the rows of the open transaction
+	layout
+	idLiteral string // format for the bytes of an ID
+	ownRows   string // condition for the rows of the open transaction
 }
 
 func ignore(rows) error { return nil }
@@ -41,14 +40,13 @@ func (s Schema) openTables(ctx context.Context, db any) (database, error) {
 		return nil, err
 	}
 	if err = query(ctx, `SELECT pg_catalog.version()`, ignore); err == nil {
-		return &tables{postgresTimers{query, pgstore.Schema(s)}, query, pgstore.Schema(s).Table, `'%x'`, `xid = pg_catalog.pg_current_xact_id_if_assigned()`}, nil
+		return &tables{postgresTimers{query, pgstore.Schema(s)}, postgresLayout(query, pgstore.Schema(s)), `'%x'`, `xid = pg_catalog.pg_current_xact_id_if_assigned()`}, nil
 	}
 	if query(ctx, `SELECT sqlite_version()`, ignore) == nil {
-		name := func(table string) string { return "postrider_" + table }
-		return &tables{sqliteTimers{query}, query, name, `x'%x'`, fmt.Sprintf(notTakenSQL, name("inbox"), drainConsumer)}, nil
+		return &tables{sqliteTimers{query}, sqliteLayout(query), `x'%x'`, fmt.Sprintf(notTakenSQL, prefixed("inbox"), drainConsumer)}, nil
 	}
 	if query(ctx, `SELECT @@version`, ignore) == nil {
-		return mysqlTables{query}, nil
+		return mysqlTables{mysqlLayout(query)}, nil
 	}
 	return nil, fmt.Errorf("ask which database this is: %w", err)
 }
@@ -138,7 +136,7 @@ const (
 )
 
 // mysqlTables is a store in MySQL or MariaDB.
-type mysqlTables struct{ query queryFunc }
+type mysqlTables struct{ layout }
 
 // committed reads all tables in one statement, because a relay may be moving messages between them.
 // Messages without a number come last.

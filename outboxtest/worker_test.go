@@ -163,14 +163,20 @@ func TestWorkerReportsWhatProductionWouldDo(t *testing.T) {
 	}
 	publisher := &membroker.Publisher{Broker: membroker.New()}
 
-	t.Run("a skipped event is not delivered", func(t *testing.T) {
+	t.Run("an ignored event is not delivered", func(t *testing.T) {
 		sent := outboxtest.NewWorker(t, pool,
-			orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[int]) error { return nil }),
-			orders.HandleBatch("stats", count),
+			orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[int]) error { return nil }).Ignoring("*"),
+			orders.HandleBatch("stats", count).Ignoring("order.refunded"),
 			orders.Publish("broker", publisher),
 		).Deliver()
 		if len(sent["mail"]) != 2 || len(sent["stats"]) != 2 || len(sent["broker"]) != 3 {
 			t.Errorf("sent %v, want the refund only for the broker", sent)
+		}
+	})
+	t.Run("a missing function fails with the line to add", func(t *testing.T) {
+		failures := outboxtest.NewWorker(t, pool, orders.HandleBatch("forgetful", count)).DeliverWithRetries()
+		if len(failures) != 1 || !strings.Contains(failures[0].Err.Error(), `add .Ignoring("order.refunded")`) {
+			t.Errorf("the failures are %v", failures)
 		}
 	})
 	t.Run("a batch is never the last attempt", func(t *testing.T) {
@@ -178,14 +184,14 @@ func TestWorkerReportsWhatProductionWouldDo(t *testing.T) {
 		outboxtest.NewWorker(t, pool, orders.HandleBatch("once", func(_ context.Context, _ pgx.Tx, ms []postrider.Received[int]) error {
 			last = append(last, ms[0].LastAttempt)
 			return errors.New("refused")
-		}, postrider.HandlerOptions{MaxAttempts: 1, OnFailure: "release"})).DeliverWithRetries()
+		}, postrider.HandlerOptions{MaxAttempts: 1, OnFailure: "release"}).Ignoring("*")).DeliverWithRetries()
 		if got := fmt.Sprint(last); got != "[false true true]" {
 			t.Errorf("LastAttempt was %s", got)
 		}
 	})
 	t.Run("behind a broker there are no batches or attempts", func(t *testing.T) {
 		calls = nil
-		outboxtest.NewWorker(t, pool, orders.HandleBatch("search", count).From(&membroker.Consumer{})).Deliver()
+		outboxtest.NewWorker(t, pool, orders.HandleBatch("search", count).Ignoring("*").From(&membroker.Consumer{})).Deliver()
 		if got := strings.Join(calls, ", "); got != "1 in attempt 0, 1 in attempt 0" {
 			t.Errorf("the calls are %s", got)
 		}
@@ -194,7 +200,7 @@ func TestWorkerReportsWhatProductionWouldDo(t *testing.T) {
 		calls = nil
 		sent := outboxtest.NewWorker(t, pool,
 			orders.Publish("billing", publisher),
-			orders.HandleBatch("billing", count).From(&membroker.Consumer{}),
+			orders.HandleBatch("billing", count).Ignoring("*").From(&membroker.Consumer{}),
 		).Deliver()
 		if len(sent["billing"]) != 2 || len(calls) != 2 {
 			t.Errorf("sent %v in the calls %q", sent, calls)

@@ -1,0 +1,90 @@
+package outboxtest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// Reset deletes all messages, timers and inbox records, so that a test starts clean in a database that earlier tests have
+// used. It is only for test databases, and fails the test if a relay or worker is running there. db is as for [Drain],
+// but no *memstore.Store.
+func Reset(t testing.TB, db any) {
+	t.Helper()
+	Schema("").Reset(t, db)
+}
+
+// Reset is like the function [Reset], for this schema.
+func (s Schema) Reset(t testing.TB, db any) {
+	t.Helper()
+	from, err := s.openTables(t.Context(), db)
+	if err == nil {
+		err = from.reset(t.Context())
+	}
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+}
+
+// layout says where a database keeps its data.
+type layout struct {
+	query queryFunc
+	name  func(table string) string // the table's name in SQL
+	// extra are the tables with data that only this kind of database has.
+	extra []string
+	// isMember and isLeased are the conditions for the rows of a running relay, in the tables member and cursor.
+	isMember, isLeased string
+}
+
+// dataTables leaves out the message tables. The routes' positions go too, because they refer to the messages.
+var dataTables = []string{"parked", "receipt", "cursor", "timer", "inbox"}
+
+const (
+	runningSQL = `SELECT owner FROM %s WHERE %s UNION ALL SELECT owner FROM %s WHERE %s`
+
+	unexpiredOnSQLite = `expires > (julianday('now') - 2440587.5) * 86400000000`
+	unexpiredOnMySQL  = `expires > TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
+)
+
+func postgresLayout(query queryFunc, schema pgstore.Schema) layout {
+	return layout{query, schema.Table, []string{"gap", "mark"}, `expires > clock_timestamp()`, `lease_until > clock_timestamp()`}
+}
+
+func sqliteLayout(query queryFunc) layout {
+	return layout{query, prefixed, nil, unexpiredOnSQLite, unexpiredOnSQLite}
+}
+
+func mysqlLayout(query queryFunc) layout {
+	return layout{query, prefixed, []string{"outbox"}, unexpiredOnMySQL, unexpiredOnMySQL}
+}
+
+func prefixed(table string) string { return "postrider_" + table }
+
+func (l layout) reset(ctx context.Context) error {
+	shards, err := l.query.shards(ctx, l.name("meta"))
+	if err != nil {
+		return err
+	}
+	var relay string
+	running := fmt.Sprintf(runningSQL, l.name("member"), l.isMember, l.name("cursor"), l.isLeased)
+	if err := l.query(ctx, running, func(r rows) error { return r.Scan(&relay) }); err != nil {
+		return fmt.Errorf("look for running relays: %w", err)
+	}
+	if relay != "" {
+		return fmt.Errorf("nothing is deleted, because the relay or worker %q is running on this database: "+
+			"give the tests their own database, or stop it. If it was killed, wait until its lease ends", relay)
+	}
+	names := slices.Concat(dataTables, l.extra)
+	for shard := range shards {
+		names = append(names, pgstore.LogName(shard))
+	}
+	for _, name := range names {
+		if err := l.query(ctx, "DELETE FROM "+l.name(name), ignore); err != nil {
+			return fmt.Errorf("delete from %s: %w", l.name(name), err)
+		}
+	}
+	return nil
+}
