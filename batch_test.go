@@ -3,6 +3,7 @@ package postrider_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -57,7 +58,7 @@ func (f *fixture) publish(p outbox.Publisher, msgs ...outbox.Message) error {
 
 func TestABatchHasOnlyNewMessages(t *testing.T) {
 	f := newFixture(t)
-	p := f.publisherOf(Orders.HandleBatch("stats", countOrders))
+	p := f.publisherOf(Orders.HandleBatch("stats", countOrders).Ignoring("order.refunded"))
 	one, two, three := order("k", "1"), order("k", "2"), order("k", "3")
 	f.check(f.publish(p, two))
 	f.check(f.publish(p, two, three, refund("k", "1"), one, three))
@@ -77,9 +78,7 @@ func TestABatchOfSeveralEventsIsOneTransaction(t *testing.T) {
 	msgs := []outbox.Message{order("k", "1"), order("k", "2"), refund("k", "1"), order("k", "3")}
 	unknown := order("k", "4")
 	unknown.Type = "order.lost"
-	wantError(t, f.publish(p, append(msgs, unknown)...), "undeclared type")
-	unknown.Type = "created"
-	wantError(t, f.publish(p, unknown), "declare created, updated, snapshot, deleted")
+	wantError(t, f.publish(p, append(msgs, unknown)...), `no function for topic "orders", type "order.lost"`)
 	f.wantEffects("stats", "")
 	f.check(f.publish(p, msgs...))
 	f.wantEffects("stats", "1+2 -1 3")
@@ -190,4 +189,30 @@ func TestAPoisonMessageFailsAlone(t *testing.T) {
 	f.awaitOutcomes(w, 4, 1)
 	f.wantEffects("stats", "1 2 3 4")
 	f.awaitLog("a batch failed, and is split")
+}
+
+func TestBatchMiddlewareSeesTheCommitAndCannotHideItsError(t *testing.T) {
+	f := newFixture(t)
+	_, err := f.pool.Exec(t.Context(), `ALTER TABLE effects ADD UNIQUE (what) DEFERRABLE INITIALLY DEFERRED`)
+	f.check(err)
+	f.enqueue(order("k", "1"), refund("k", "1"), order("k", "1"))
+	var seen logBuffer
+	swallow := func(ctx context.Context, msgs []outbox.Message, next func(context.Context) error) error {
+		err := next(ctx)
+		fmt.Fprintf(&seen, "%d %v\n", len(msgs), err)
+		return nil
+	}
+	handle := func(ctx context.Context, tx pgx.Tx, ms []postrider.Received[Order]) (err error) {
+		for _, m := range ms {
+			err = errors.Join(err, bill(ctx, tx, m))
+		}
+		return err
+	}
+	w, _ := f.startWith(postrider.Options{BatchMiddleware: []postrider.BatchMiddleware{swallow}},
+		Orders.HandleBatch("billing", handle, postrider.HandlerOptions{MaxAttempts: 1, Concurrency: 1}).Ignoring("*"))
+	f.awaitOutcomes(w, 2, 1)
+	f.wantEffects("billing", "1")
+	if got := seen.String(); !strings.Contains(got, "1 <nil>") || !strings.Contains(got, "duplicate key") || strings.Contains("\n"+got, "\n3 ") {
+		t.Errorf("the middleware saw:\n%s", got)
+	}
 }

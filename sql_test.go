@@ -58,7 +58,7 @@ func TestASQLBatchHasOnlyNewMessages(t *testing.T) {
 	f := newFixture(t)
 	one, two, three := order("k", "1"), order("k", "2"), order("k", "3")
 	f.check(f.publish(f.publisherOf(Orders.HandleBatch("stats", countOrders)), two))
-	p := f.publisherOf(Orders.HandleBatchSQL("stats", countOrdersSQL, postrider.HandlerOptions{BatchSize: 5}))
+	p := f.publisherOf(Orders.HandleBatchSQL("stats", countOrdersSQL, postrider.HandlerOptions{BatchSize: 5}).Ignoring("*"))
 	f.check(f.publish(p, two, three, refund("k", "1"), one, three))
 	f.check(f.publish(p, one, two))
 	f.wantEffects("stats", "2 3+1")

@@ -90,25 +90,12 @@ func TestInvalidDeclarationsPanic(t *testing.T) {
 		"topic is empty":    func() { postrider.NewTopic[Order]("") },
 		"pattern":           func() { postrider.NewTopic[Order]("orders.*") },
 		"reserved":          func() { postrider.NewTopic[Order]("orders", postrider.TopicOptions{Schema: "pg_x"}) },
-		"declared twice":    func() { postrider.NewEvent[Order](Orders, "order.refunded") },
 		"no exported field": func() { _, _ = postrider.NewTopic[hidden]("orders").Encode("", hidden{id: "1"}) },
 	} {
 		t.Run(want, func(t *testing.T) {
 			defer func() { wantError(t, fmt.Errorf("%v", recover()), want) }()
 			declare()
 		})
-	}
-}
-
-func TestAnEventCanBeDeclaredAgain(t *testing.T) {
-	defer func() {
-		if p := recover(); p != nil {
-			t.Errorf("panic: %v", p)
-		}
-	}()
-	again := postrider.NewEvent[Refund](Orders, "order.refunded")
-	if got, err := again.Decode(refund("", "1")); err != nil || got.Order != "1" {
-		t.Errorf("got %v, %v", got, err)
 	}
 }
 

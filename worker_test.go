@@ -29,22 +29,22 @@ func TestEventsOfOneNameKeepTheirOrder(t *testing.T) {
 	ship := func(ctx context.Context, tx pgx.Tx, m postrider.Received[Order]) error {
 		return write(ctx, tx, "shipping", m.Data.ID)
 	}
-	w, _ := f.start(Orders.Handle("billing", bill), Refunds.Handle("billing", payBack), Orders.Handle("shipping", ship))
+	w, _ := f.start(Orders.Handle("billing", bill), Refunds.Handle("billing", payBack), Orders.Handle("shipping", ship).Ignoring("order.refunded"))
 	f.awaitOutcomes(w, 6, 0)
 	f.wantEffects("billing", "1 -1 2")
 	f.wantEffects("shipping", "1 2")
 }
 
-func TestASkippedEventReachesAFunctionThatIsAddedLater(t *testing.T) {
+func TestAnIgnoredEventReachesAFunctionThatIsAddedLater(t *testing.T) {
 	f := newFixture(t)
 	msgs := []outbox.Message{order("k", "1"), refund("k", "1")}
 	f.enqueue(msgs...)
-	w, stop := f.start(Orders.Handle("billing", bill))
+	w, stop := f.start(Orders.Handle("billing", bill).Ignoring("*"))
 	f.awaitOutcomes(w, 2, 0)
 	stop()
 
 	f.enqueue(msgs...)
-	w, _ = f.start(Orders.Handle("billing", bill), Refunds.Handle("billing", payBack))
+	w, _ = f.start(Orders.Handle("billing", bill).Ignoring("*"), Refunds.Handle("billing", payBack))
 	f.awaitOutcomes(w, 2, 0)
 	f.wantEffects("billing", "1 -1")
 }
@@ -54,18 +54,18 @@ func TestAProducerThatIsAheadLosesNothing(t *testing.T) {
 		Order
 		Coupon string `json:"coupon"`
 	}
-	oldOrders := postrider.NewTopic[Order]("orders")
 	newOrders := postrider.NewTopic[newOrder]("orders")
 	f := newFixture(t)
 	f.enqueue(encode(newOrders, "k", newOrder{Order{ID: "1"}, "spring"}), refund("k", "1"), order("k", "2"))
 
-	patient := postrider.HandlerOptions{MaxAttempts: 1_000_000}
-	_, stop := f.start(oldOrders.Handle("billing", bill, quickRetries, patient))
-	f.awaitLog(`the undeclared type \"order.refunded\": declare it with NewEvent`)
+	once := postrider.HandlerOptions{MaxAttempts: 1}
+	users := postrider.NewTopic[Order]("users").Handle("billing", bill).Ignoring("*") // only in its own topic
+	_, stop := f.start(Orders.Handle("billing", bill, once).Ignoring("order.paid"), users)
+	f.awaitLog(`no function for topic \"orders\", type \"order.refunded\": deploy one, or add .Ignoring(\"order.refunded\")`)
 	stop()
 	f.wantEffects("billing", "1")
 
-	w, _ := f.start(Orders.Handle("billing", bill, patient), Refunds.Handle("billing", payBack))
+	w, _ := f.start(Orders.Handle("billing", bill, once), Refunds.Handle("billing", payBack), users)
 	f.awaitOutcomes(w, 2, 0)
 	f.wantEffects("billing", "1 -1 2")
 }
@@ -155,11 +155,11 @@ func TestHandlersBehindABroker(t *testing.T) {
 		Orders.Publish("billing", &membroker.Publisher{Broker: broker}),
 		Refunds.Handle("billing", payBack),
 		Orders.Handle("billing", bill).From(from("billing")),
-		Orders.HandleBatch("stats", countOrders).From(from("stats")),
+		Orders.HandleBatch("stats", countOrders).Ignoring("order.refunded").From(from("stats")),
 		Orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[Order]) error {
 			mails.Add(1)
 			return nil
-		}).From(from("mail")),
+		}).From(from("mail")).Ignoring("*"),
 	)
 	f.awaitOutcomes(w, 4, 0)
 	f.eventually("the queues are empty", func() bool { return broker.Depth("billing")+broker.Depth("stats")+broker.Depth("mail") == 0 })
@@ -283,17 +283,6 @@ func TestOptionsWithoutAUnitAreRefused(t *testing.T) {
 	}
 }
 
-func TestTopicsOfOneNameShareTheirEvents(t *testing.T) {
-	withoutRefunds := postrider.NewTopic[Order]("orders")
-	f := newFixture(t)
-	f.enqueue(refund("k", "1"), order("k", "2"))
-	w, _ := f.start(withoutRefunds.Handle("billing", bill, postrider.HandlerOptions{MaxAttempts: 1}), Refunds.Handle("refunds", payBack))
-	f.awaitOutcomes(w, 4, 0)
-	if got := f.effects("billing"); got != "-1 2" && got != "2 -1" {
-		t.Errorf("the effects are %q, want one of each handler", got)
-	}
-}
-
 func TestAnIgnoredSQLErrorIsExplained(t *testing.T) {
 	const failing, advice = `SELECT 1/0`, "return that error"
 	f := newFixture(t)
@@ -355,7 +344,11 @@ func TestAllKindsShareAPoolOfOneConnection(t *testing.T) {
 	mail := func(ctx context.Context, m postrider.Received[Order]) error {
 		return pgx.BeginFunc(ctx, f.pool, func(tx pgx.Tx) error { return write(ctx, tx, "mail", m.Data.ID) })
 	}
-	w, _ := f.start(Orders.Handle("billing", bill), Orders.HandleWithoutTx("mail", mail), Orders.HandleBatch("stats", countOrders))
+	w, _ := f.start(
+		Orders.Handle("billing", bill).Ignoring("*"),
+		Orders.HandleWithoutTx("mail", mail).Ignoring("*"),
+		Orders.HandleBatch("stats", countOrders).Ignoring("*"),
+	)
 	f.awaitOutcomes(w, 9, 0)
 	f.wantEffects("billing", "1 2")
 	f.wantEffects("mail", "1 2")

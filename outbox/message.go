@@ -130,7 +130,7 @@ const (
 	StateRetrying  State = "retrying"  // rejected; the relay retries it later
 	StateBlocked   State = "blocked"   // waits behind an earlier message of its key
 	StateScheduled State = "scheduled" // its NotBefore is in the future
-	StateFailed    State = "failed"    // the relay has given up; stays in the store with its error
+	StateFailed    State = "failed"    // it gets no further attempt; stays in the store with its error
 	StateExpired   State = "expired"   // its Expires passed before it was sent
 	StateDiscarded State = "discarded" // cancelled by an operator
 )

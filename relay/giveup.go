@@ -22,7 +22,7 @@ var errUnknown = errors.New("the message has used all its attempts, and a crash 
 
 // givesUp reports whether the message has a give-up function. An erased message expires too, but has no content.
 func (r *route) givesUp(m *outbox.Message) bool {
-	return r.rules.givesUp != nil && m.ContentType != stored.ErasedContentType && r.rules.givesUp(contract.EventOf(m))
+	return r.hasGiveUp != nil && m.ContentType != stored.ErasedContentType && r.hasGiveUp(contract.EventOf(m))
 }
 
 // maxAttempts returns the attempts of a message, including that of its give-up function.
@@ -83,7 +83,7 @@ func (w *worker) giveUp(it *item, err error) bool {
 func (c *call) publishAndGiveUp(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	w := c.queue.w
 	results := w.r.callPublisher(ctx, w.publisher, msgs)
-	if results[0].Err == nil || len(msgs) > 1 || w.r.rules.givesUp == nil {
+	if results[0].Err == nil || len(msgs) > 1 || w.r.hasGiveUp == nil {
 		return results
 	}
 	attempts := c.beginGivingUp(ctx, results[0].Err)
