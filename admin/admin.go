@@ -300,8 +300,9 @@ type Item struct {
 // Standing is the state of a message on a route, with its attempts and its last error.
 type Standing struct {
 	State outbox.State `json:"state"`
-	// Attempts is the number of attempts that the message has used.
-	Attempts int `json:"attempts"`
+	// Attempts is the number of attempts that the message has used. It is not kept for a sent message, and is
+	// 0 then. JSON leaves a 0 out.
+	Attempts int `json:"attempts,omitempty"`
 	// Error is the text of the last error.
 	Error string `json:"error,omitempty"`
 	// Class is the class of the last error, such as "permanent" or "retryable". It is empty if the

@@ -59,7 +59,7 @@ func (r routeCheck) retrying() (all []Finding) {
 	switch {
 	case r.rejected() > 0:
 		all = append(all, r.retriedAfterError(c))
-	case c.Snoozed > 0:
+	case c.Snoozed > 0 && !lacksFunction(c.LastError): // noFunction reports that
 		all = append(all, r.snoozed(c))
 	}
 	if c.Queued > 0 {

@@ -326,6 +326,9 @@ func (a *Admin) Layout(ctx context.Context) (Layout, error) { return a.store.Lay
 func (a *Admin) Status(ctx context.Context, o StatusOptions) (Status, error) {
 	s, err := a.store.Status(ctx, o)
 	s.setBacklogs(o)
+	if err == nil && !o.RoutesOnly {
+		a.findMissingFunctions(ctx, &s)
+	}
 	return s, err
 }
 

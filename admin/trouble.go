@@ -3,6 +3,8 @@ package admin
 import (
 	"encoding/json"
 	"time"
+
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // Trouble is an ongoing series of errors that a relay reports about a route. The errors come
@@ -65,6 +67,12 @@ type Traffic struct {
 	Stalled string `json:"stalled,omitempty"`
 	// Calls is nil unless the route has a handler.
 	Calls *Calls `json:"-"`
+	// Events is nil unless the route has a handler that ignores event types. Applications do not need it.
+	Events *contract.Events `json:"-"`
+	// GivenUp is the number of messages that the handler's give-up function has ended since the relay started. Sent
+	// counts them too. GivenUpAt is the time of the last one, by the database's clock.
+	GivenUp   uint64    `json:"given_up,omitempty"`
+	GivenUpAt time.Time `json:"given_up_at,omitzero"`
 	// At is the time of the report, by the database's clock.
 	At time.Time `json:"at"`
 }
@@ -80,9 +88,10 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 			Trouble
 		} `json:"troubles"`
 		Traffic []struct {
-			Route string `json:"route"`
-			Calls *Calls `json:"calls"`
-			Alias string `json:"alias"`
+			Route  string           `json:"route"`
+			Calls  *Calls           `json:"calls"`
+			Events *contract.Events `json:"events"`
+			Alias  string           `json:"alias"`
 			Traffic
 		} `json:"traffic"`
 		Backlogs   []Backlog `json:"backlogs"`
@@ -100,8 +109,11 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		}
 	}
 	for _, t := range r.Traffic {
-		t.Relay, t.At, t.Traffic.Calls = owner, at, t.Calls
+		t.Relay, t.At, t.Traffic.Calls, t.Traffic.Events = owner, at, t.Calls, t.Events
 		t.Calls.shift(ahead)
+		if !t.GivenUpAt.IsZero() {
+			t.GivenUpAt = t.GivenUpAt.Add(ahead)
+		}
 		if route := s.Route(t.Route); route != nil {
 			route.Traffic = append(route.Traffic, t.Traffic)
 			if t.Alias != "" {

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
@@ -26,8 +28,7 @@ type handling struct {
 // Handlings asks the inboxes of a route's consumers. Each is a figure of its own, so a silent inbox
 // hides neither the message nor another consumer.
 func (v *view) Handlings(on admin.RouteStanding, m message) []handling {
-	about := &outbox.Message{ID: m.ID, Topic: m.Topic, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires}
-	all := v.handlings(on.Route, on.State, m.Place, about)
+	all := v.handlings(on.Route, on.State, m.Place, m.withoutContent())
 	for i := range all {
 		if h := &all[i]; h.Lacking {
 			h.Overtaken = v.overtaken(on.Route, h.Consumer, stored.EarliestSend(m.CreatedAt, m.NotBefore))
@@ -35,6 +36,42 @@ func (v *view) Handlings(on admin.RouteStanding, m message) []handling {
 		}
 	}
 	return all
+}
+
+func (m message) withoutContent() *outbox.Message {
+	return &outbox.Message{ID: m.ID, Topic: m.Topic, Type: m.Type, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires}
+}
+
+// handlerOf returns the zero Handler until the status has been read.
+func (v *view) handlerOf(route string) adminview.Handler {
+	if status := v.Status(); status.OK {
+		return adminview.HandlerOf(status.Value.Status, route)
+	}
+	return adminview.Handler{}
+}
+
+// Outcome says what has become of a message that a handler's route has sent. It is empty for other routes.
+func (v *view) Outcome(route string, m message) string {
+	handler := v.handlerOf(route)
+	if !handler.Exists() {
+		return ""
+	}
+	if consumers := v.d.config.Consumers; consumers != nil && slices.Contains(consumers.Names(route), route) {
+		return "it counts as sent" // Handlings asks the inbox that the settings name
+	}
+	f := read(v, "outcome", url.Values{"route": {route}, "id": {m.Place.String()}}, func(ctx context.Context, _ url.Values) (overview.Handling, error) {
+		layout, err := v.d.admin.Layout(ctx)
+		if err != nil {
+			return overview.Handling{}, err
+		}
+		return inTurn(ctx, v.d.store.limitedStore, func() (overview.Handling, error) {
+			return handler.Handling(ctx, v.d.config.Inbox, layout, route, m.withoutContent()), nil
+		})
+	})
+	if !f.OK {
+		return cmp.Or(f.Error, "querying the handler's inbox")
+	}
+	return f.Value.Text(formats["exact"].(func(time.Time) string))
 }
 
 // overtaken reports whether a message is much older than the consumer's delay explains.
@@ -54,7 +91,7 @@ func (v *view) RowHandlings(m admin.Item, rows int) []handling {
 	if rows > mostAskedRows || m.State != outbox.StateSent {
 		return nil
 	}
-	return v.handlings(m.Route, m.State, m.Place, &outbox.Message{ID: m.ID, Topic: m.Topic, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires})
+	return v.handlings(m.Route, m.State, m.Place, &outbox.Message{ID: m.ID, Topic: m.Topic, Type: m.Type, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires})
 }
 
 func (v *view) handlings(route string, state outbox.State, at admin.Place, about *outbox.Message) (all []handling) {
@@ -67,6 +104,9 @@ func (v *view) handlings(route string, state outbox.State, at admin.Place, about
 		f := read(v, "handling", key, func(ctx context.Context, _ url.Values) (overview.Handling, error) {
 			return consumers.Handling(ctx, route, name, about), nil
 		})
+		if f.OK && state == outbox.StateSent {
+			f.Value = v.handlerOf(route).Excuse(f.Value, about)
+		}
 		h := handling{Consumer: name, State: f.Value.State, Text: "querying the inbox of " + name + "…", Lacking: state == outbox.StateSent && f.Value.State == overview.NotHandled}
 		if h.State == overview.NotHandled && !h.Lacking && state != admin.Unknown && state != admin.Skipped && state != admin.NoRoute {
 			h.Text = "not handled by " + name + ": the route has not delivered it"

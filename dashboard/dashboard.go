@@ -69,6 +69,9 @@ type Config struct {
 	// Consumers is set by the postrider command, from its settings. Without it no page shows consumers.
 	// Applications do not need it.
 	Consumers overview.Consumers
+	// Inbox is set by the postrider command. Without it no page says when a handler's inbox recorded a message.
+	// Applications do not need it.
+	Inbox overview.Inbox
 }
 
 // Check is one result of Config.Doctor.

@@ -420,6 +420,8 @@ components:
         max_attempts: {type: integer, format: int64, description: "After these a message fails"}
         unordered: {type: boolean, description: "The route has order: none"}
         stalled: {type: string, description: "Why the handler makes no progress"}
+        given_up: {type: integer, format: int64, description: "Messages that the handler's give-up function has ended since the worker started"}
+        given_up_at: {type: string, format: date-time, description: "When it ended the last one"}
         first_wait_seconds: {type: number, description: "The wait after the first attempt"}
         longest_wait_seconds: {type: number, description: "The limit of the wait between two attempts"}
         at: {type: string, format: date-time}
@@ -555,7 +557,7 @@ components:
         why: {type: string}
     Item:
       type: object
-      required: [route, shard, seq, id, topic, key, type, created_at, state, attempts]
+      required: [route, shard, seq, id, topic, key, type, created_at, state]
       properties:
         dropped: {$ref: "#/components/schemas/Fate"}
         preview: {type: string, description: "A short part of the payload, on request. Missing if it is hidden"}
@@ -570,7 +572,7 @@ components:
         not_before: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         state: {$ref: "#/components/schemas/State"}
-        attempts: {type: integer, format: int64}
+        attempts: {type: integer, format: int64, description: "Missing if there were none, and for a sent message, whose attempts are not kept"}
         error: {type: string}
         class: {type: string}
         due_at: {type: string, format: date-time}
@@ -608,20 +610,19 @@ components:
     Timer:
       type: object
       description: "Present if no message has the id, but a timer does. It has no place and no routes"
-      required: [state, attempts, due_at]
+      required: [state, due_at]
       properties:
         state: {$ref: "#/components/schemas/State"}
-        attempts: {type: integer, format: int64, description: "Always 0"}
         due_at: {type: string, format: date-time}
         latest: {type: string, format: date-time, description: "Replacements cannot postpone it beyond this time"}
         error: {type: string, description: "Why it could not fire"}
     Standing:
       type: object
-      required: [route, state, attempts]
+      required: [route, state]
       properties:
         route: {type: string}
         state: {$ref: "#/components/schemas/State"}
-        attempts: {type: integer, format: int64}
+        attempts: {type: integer, format: int64, description: "Missing if there were none, and for a sent message, whose attempts are not kept"}
         error: {type: string}
         class: {type: string}
         due_at: {type: string, format: date-time}

@@ -37,6 +37,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 var (
 	received      = describe("received_messages_total", "Messages read from the database.", "route")
 	outcomes      = describe("outcomes_total", "Results of messages by new state: sent, retrying, failed, blocked, scheduled, expired or pending. The rate of sent is the throughput.", "route", "state")
+	givenUp       = describe("given_up_messages_total", "Messages that a handler's give-up function has ended. They also count as sent.", "route")
 	unavailable   = describe("unavailable_results_total", "Publish results that report an unavailable destination. They do not count as attempts.", "route")
 	fenced        = describe("fenced_calls_total", "Stale writes that were rejected because another relay holds the lease.", "route")
 	leasesLost    = describe("leases_lost_total", "Leases that ended with an error.", "route")
@@ -73,7 +74,7 @@ var (
 )
 
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{received, outcomes, unavailable, fenced, leasesLost, duplicates, inFlight,
+	for _, d := range []*prometheus.Desc{received, outcomes, givenUp, unavailable, fenced, leasesLost, duplicates, inFlight,
 		inFlightBytes, oldest, shardsHeld, quota, handedOver, sourceBroken, yielded, paused, shardsFailing, breakerOpen, breakerTime, destinations, away,
 		awayTime, awayAlarm, awayParked, readStopped, alarm, lastError, storeFailures, relays, limitMessages, limitBytes, limitPending, rateWait, cleaned, cleanFailures, firedTimers} {
 		ch <- d
@@ -114,6 +115,7 @@ func collectRoute(ch chan<- prometheus.Metric, r *relay.RouteStats, now time.Tim
 	counter(outcomes, r.Scheduled, string(outbox.StateScheduled))
 	counter(outcomes, r.Expired, string(outbox.StateExpired))
 	counter(outcomes, r.Pending, string(outbox.StatePending))
+	counter(givenUp, r.GivenUp)
 	counter(unavailable, r.Unavailable)
 	counter(fenced, r.Fenced)
 	counter(leasesLost, r.LeasesLost)

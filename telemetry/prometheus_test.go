@@ -14,7 +14,7 @@ import (
 
 func TestCollector(t *testing.T) {
 	stats := relay.Stats{StoreFailures: 3, Routes: []relay.RouteStats{
-		{Name: "orders", Sent: 7, Failed: 1, InFlight: 5, BreakerOpen: true, BreakerSince: time.Now().Add(-time.Minute), LastErrorAt: time.Unix(1700000000, 0),
+		{Name: "orders", Sent: 7, GivenUp: 2, Failed: 1, InFlight: 5, BreakerOpen: true, BreakerSince: time.Now().Add(-time.Minute), LastErrorAt: time.Unix(1700000000, 0),
 			ShardsFailing: []relay.ShardFailure{{Shard: 2, Error: "no"}}},
 		{Name: "mail", Received: 2},
 	}}
@@ -39,6 +39,10 @@ postrider_outcomes_total{route="orders",state="pending"} 0
 postrider_outcomes_total{route="orders",state="retrying"} 0
 postrider_outcomes_total{route="orders",state="scheduled"} 0
 postrider_outcomes_total{route="orders",state="sent"} 7
+# HELP postrider_given_up_messages_total Messages that a handler's give-up function has ended. They also count as sent.
+# TYPE postrider_given_up_messages_total counter
+postrider_given_up_messages_total{route="mail"} 0
+postrider_given_up_messages_total{route="orders"} 2
 # HELP postrider_breaker_open 1 while the circuit breaker is open because a destination is unavailable.
 # TYPE postrider_breaker_open gauge
 postrider_breaker_open{route="mail"} 0
@@ -53,7 +57,7 @@ postrider_shards_failing{route="orders"} 1
 # HELP postrider_store_failures_total Failed database requests for a lease.
 # TYPE postrider_store_failures_total counter
 postrider_store_failures_total 3
-`), "postrider_outcomes_total", "postrider_breaker_open", "postrider_shards_failing", "postrider_last_error_timestamp_seconds", "postrider_store_failures_total")
+`), "postrider_outcomes_total", "postrider_given_up_messages_total", "postrider_breaker_open", "postrider_shards_failing", "postrider_last_error_timestamp_seconds", "postrider_store_failures_total")
 	if err != nil {
 		t.Error(err)
 	}

@@ -104,6 +104,11 @@ func (s statusStore) Status(ctx context.Context, o admin.StatusOptions) (admin.S
 	return status, err
 }
 
+// Scan finds nothing, so the metrics know only the last error of each state.
+func (statusStore) Scan(context.Context, admin.Scan) (admin.Window, error) {
+	return admin.Window{}, nil
+}
+
 // ask returns the state of the routes. If another call is already asking, it waits for that
 // answer.
 func (c *storeCollector) ask() (admin.Status, knownProblems, error) {

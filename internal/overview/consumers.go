@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -17,11 +19,20 @@ type Consumers interface {
 	Delays() []Delay
 }
 
+// Inbox is the inbox in the outbox's own database, where most handlers keep their records.
+type Inbox interface {
+	// Handled returns those of the messages that the consumer has recorded, each with the time.
+	Handled(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
+	// HasConsumer reports whether the inbox has any record of the consumer.
+	HasConsumer(ctx context.Context, consumer string) (bool, error)
+}
+
 // The states of a Handling.
 const (
 	Handled    = "handled"
 	NotHandled = "not_handled"
 	NotTaken   = "not_taken" // the consumer need not handle the message
+	Ignored    = "ignored"   // every running worker of the route ignores the message's type
 	Erased     = "erased"    // the inbox lacks the message, and nothing can send it any more
 	Unknown    = "unknown"
 )
@@ -31,6 +42,8 @@ type Handling struct {
 	Route    string `json:"route"`
 	Consumer string `json:"consumer"`
 	State    string `json:"state"`
+	// IsHandler means that the consumer is the route's own handler.
+	IsHandler bool `json:"handler,omitempty"`
 	// At is when it was handled. It is zero if the inbox does not store that.
 	At time.Time `json:"handled_at,omitzero"`
 	// Why explains the states NotTaken and Unknown.
@@ -40,6 +53,14 @@ type Handling struct {
 // Text returns the state in words. stamp formats a time.
 func (h Handling) Text(stamp func(time.Time) string) string {
 	switch {
+	case h.State == Ignored:
+		return "the handler ignores its type, so it counts as sent without an inbox record"
+	case h.IsHandler && h.State == Handled: // by the handler or by its give-up function
+		return "the handler's inbox recorded it at " + stamp(h.At)
+	case h.IsHandler && h.State == NotHandled:
+		return "the handler's inbox has no record of it. An earlier release may have ignored its type, and a replay reaches the handler"
+	case h.IsHandler:
+		return "unknown whether the handler got it: " + h.Why
 	case h.State == NotHandled:
 		return "not handled by " + h.Consumer + " yet"
 	case h.State == Erased:

@@ -32,5 +32,6 @@ func Examples() []Example {
 		sharedExamples(),
 		storeExamples(),
 		timerExamples(),
+		handlerExamples(),
 	)
 }

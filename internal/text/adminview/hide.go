@@ -37,6 +37,8 @@ func HideError(route *admin.RouteStatus, text string) string {
 	switch {
 	case text == kept, text == coverage.DroppedError, text == coverage.WaitsError, stored.IsLeftCall(text):
 		return text
+	case strings.Contains(text, stored.NoFunction): // the status depends on these words, but a handler could write the rest
+		return kept + stored.NoFunction + " " + Hidden
 	case kept == stored.PartlyCommitted:
 		return Hidden + "; " + kept
 	}
@@ -69,6 +71,7 @@ func HideInStatus(s *admin.Status) {
 		r.LastError = HideError(r, r.LastError)
 		for j := range r.Parked {
 			r.Parked[j].LastError = HideError(r, r.Parked[j].LastError)
+			r.Parked[j].NoFunction = HideError(r, r.Parked[j].NoFunction)
 		}
 		for j := range r.Troubles {
 			if t := &r.Troubles[j]; t.Class != "store" && t.Class != "disk" { // those are the database's errors

@@ -20,6 +20,7 @@ func TestHideErrorKeepsOnlyTheWordsOfRelaysAndBrokers(t *testing.T) {
 		{"handler:h", "anna: " + stored.WebhookAnswer("404 Not Found", ""), Hidden},
 		{"handler:h", "anna: snoozed for 1m30s: anna", "snoozed for 1m30s: " + Hidden},
 		{"handler:h", "anna: " + stored.PartlyCommitted + ": anna", Hidden + "; " + stored.PartlyCommitted},
+		{"handler:h", "snoozed for 10s: anna " + stored.NoFunction + " anna", "snoozed for 10s: " + stored.NoFunction + " " + Hidden},
 		{"handler:h", outage + "anna", outage + Hidden},
 		{"handler:h", stored.WaitsAmongRefused + "anna", stored.WaitsAmongRefused + Hidden},
 		{"handler:h", stored.WaitsInBacklog, stored.WaitsInBacklog},

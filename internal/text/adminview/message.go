@@ -1,6 +1,7 @@
 package adminview
 
 import (
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -82,6 +83,14 @@ func Overdue(s admin.Standing, scheduled, now time.Time) string {
 		return ""
 	}
 	return "overdue by " + admin.Short(late)
+}
+
+// Attempts returns the number of attempts that a message has used, or "-" if the store does not keep it.
+func Attempts(s admin.Standing) string {
+	if s.Attempts == 0 && (s.State == outbox.StateSent || s.State == admin.Unknown) {
+		return "-"
+	}
+	return strconv.Itoa(s.Attempts)
 }
 
 // Cause returns why a message is unsent. That is its last error, unless an operator has retried it since,

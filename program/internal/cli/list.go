@@ -244,7 +244,7 @@ func messageCells(m *admin.Item, layout admin.Layout, wide bool) []string {
 	return []string{
 		adminview.Reference(m.Place), display.Safe(m.Route), display.Safe(state), ago(m.CreatedAt, layout.Now, admin.Short),
 		cell(m.Topic, 40, wide), cell(m.Key, 40, wide), cell(m.Type, 30, wide),
-		strconv.Itoa(m.Attempts), m.ID.String(), cell(adminview.Reason(m.Standing), 80, wide),
+		adminview.Attempts(m.Standing), m.ID.String(), cell(adminview.Reason(m.Standing), 80, wide),
 	}
 }
 

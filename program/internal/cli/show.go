@@ -10,7 +10,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -69,7 +68,7 @@ func (s *showCommand) Run(p *process, ctx context.Context) error {
 			case s.Payload:
 				err = writePayload(p.Stdout, all[i].Message.Payload)
 			case s.JSON:
-				err = o.printDetailJSON(ctx, &all[i])
+				err = o.printDetailJSON(ctx, &all[i], layout)
 			case all[i].Timer != nil:
 				err = o.printTimer(&all[i], layout)
 			default:
@@ -109,7 +108,7 @@ func (o *office) printMessage(ctx context.Context, d *admin.Detail, layout admin
 	if err := o.printStandings(d, layout); err != nil {
 		return err
 	}
-	if err := o.printHandlings(o.handlings(ctx, d)); err != nil {
+	if err := o.printHandlings(o.handlings(ctx, d, layout)); err != nil {
 		return err
 	}
 	return o.printPayload(m.Payload)
@@ -202,7 +201,7 @@ func (o *office) printStandings(d *admin.Detail, layout admin.Layout) error {
 		if changed != "-" {
 			changed += " ago"
 		}
-		t.row(display.Safe(r.Route), display.Safe(state), strconv.Itoa(r.Attempts), due, changed, display.Safe(adminview.Reason(r.Standing)))
+		t.row(display.Safe(r.Route), display.Safe(state), adminview.Attempts(r.Standing), due, changed, display.Safe(adminview.Reason(r.Standing)))
 	}
 	return cmp.Or(t.flush(), printLines(o.p.Stdout, o.blockerHints(d)...))
 }
@@ -233,28 +232,44 @@ func (o *office) printPayload(payload []byte) error {
 	return printLines(o.p.Stdout, lines...)
 }
 
-// handlings asks the inboxes of a message's consumers, all at the same time.
-func (o *office) handlings(ctx context.Context, d *admin.Detail) (all []overview.Handling) {
+// handlings asks the inboxes of a message's consumers and handlers, all at the same time.
+func (o *office) handlings(ctx context.Context, d *admin.Detail, layout admin.Layout) []overview.Handling {
 	set := consumers.New(o.config.Routes)
 	defer set.Close()
+	status := sync.OnceValue(func() *admin.Status {
+		s, _ := o.Status(ctx, admin.StatusOptions{RoutesOnly: true}) // an error costs only the lines about handlers
+		return &s
+	})
+	var questions []func() overview.Handling
 	for _, r := range d.Routes {
-		for _, name := range set.Names(r.Route) {
-			all = append(all, overview.Handling{Route: r.Route, Consumer: name})
+		var handler adminview.Handler
+		if r.State == outbox.StateSent {
+			handler = adminview.HandlerOf(status(), r.Route)
+		}
+		names := set.Names(r.Route)
+		if handler.Exists() && !slices.Contains(names, r.Route) { // otherwise the settings say where its inbox is
+			questions = append(questions, func() overview.Handling { return handler.Handling(ctx, o.db, layout, r.Route, &d.Message) })
+		}
+		for _, name := range names {
+			questions = append(questions, func() overview.Handling {
+				return handler.Excuse(set.Handling(ctx, r.Route, name, &d.Message), &d.Message)
+			})
 		}
 	}
+	all := make([]overview.Handling, len(questions))
 	var asking sync.WaitGroup
-	for i, h := range all {
-		asking.Go(func() { all[i] = set.Handling(ctx, h.Route, h.Consumer, &d.Message) })
+	for i, ask := range questions {
+		asking.Go(func() { all[i] = ask() })
 	}
 	asking.Wait()
 	return all
 }
 
-func (o *office) printDetailJSON(ctx context.Context, d *admin.Detail) error {
+func (o *office) printDetailJSON(ctx context.Context, d *admin.Detail, layout admin.Layout) error {
 	return printJSON(o.p.Stdout, struct {
 		adminview.Message
 		Consumers []overview.Handling `json:"consumers,omitempty"`
-	}{adminview.MessageOf(d), o.handlings(ctx, d)})
+	}{adminview.MessageOf(d), o.handlings(ctx, d, layout)})
 }
 
 func (o *office) printHandlings(all []overview.Handling) error {

@@ -34,6 +34,7 @@ type verifyCommand struct {
 	InboxRetention string        `placeholder:"DURATION" help:"How long the inbox keeps its records, such as 30d, or keep (default: the route's inbox_retention)."`
 	InboxTimeout   time.Duration `default:"15s" placeholder:"DURATION" help:"Timeout for connecting to the inbox, and for each lookup (default: 15s)."`
 	rangeFlags
+	Ignore  []string      `sep:"none" placeholder:"TYPE" help:"A message type that a consumer behind a broker ignores. Repeat it for several."`
 	Grace   time.Duration `default:"1m" placeholder:"DURATION" help:"Report messages as missing once the consumer has handled none of them for this long (default: 1m)."`
 	MaxWait time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (default: 10m)."`
 	Limit   int           `default:"50" placeholder:"N" help:"Maximum number of missing messages to list (default: 50). All are counted and replayed."`
@@ -50,6 +51,8 @@ func (*verifyCommand) Help() string {
 
 Unsent messages, and those older than the inbox's retention, do not count as missing. If the consumer subscribes to only some topics, give them with --topic. --since also selects messages that were scheduled for that time or later.
 
+Ignored types have no inbox record, and are counted separately. A handler's running workers report them. For a consumer behind a broker, give them with --ignore.
+
 If the configuration file lists the consumer, it supplies the route, inbox, topics, start and retention.
 
 Examples:
@@ -62,7 +65,7 @@ Examples:
 
 // check checks the flags that need no database.
 func (v *verifyCommand) check() (verify.Check, error) {
-	c := verify.Check{Route: v.Route, Consumer: v.Consumer, Grace: v.Grace, MaxWait: v.MaxWait, Limit: v.Limit, IncludeExpired: v.IncludeExpired}
+	c := verify.Check{Route: v.Route, Consumer: v.Consumer, Grace: v.Grace, MaxWait: v.MaxWait, Limit: v.Limit, Ignores: v.Ignore, IncludeExpired: v.IncludeExpired}
 	errs := []error{checkLimit("--limit", v.Limit)}
 	if v.Consumer == "" || !utf8.ValidString(v.Consumer) {
 		errs = append(errs, errors.New("--consumer: give the name that the consumer passes to its inbox"))
@@ -288,9 +291,17 @@ func (v *verifyCommand) print(o *office, r *verify.Report, inbox string) error {
 	}
 	if !v.Replay {
 		t.row()
-		t.row("First check the consumer's log and its dead letters. To send exactly these messages again, add --replay.")
+		t.row(whyMissing(r) + " To send exactly these messages again, add --replay.")
 	}
 	return t.flush()
+}
+
+// whyMissing says where to look for the cause.
+func whyMissing(r *verify.Report) string {
+	if r.Handler {
+		return "An earlier release of the handler may have ignored their types. Its running workers do not."
+	}
+	return "First check the consumer's log and its dead letters. If it ignores their types, give those with --ignore."
 }
 
 // verifyVerdicts returns each problem with its next step, or says that there is none.
@@ -308,6 +319,10 @@ func verifyVerdicts(c *config.Config, r *verify.Report) (lines []string) {
 		say(display.VerdictError+" route %s has %s waiting to be sent, which consumer %s has not handled", route, phrase.Count(r.Replaying, "replay"), consumer)
 		say("    %s", display.Safe(c.Command("status    # shows why the route has not sent them")))
 	}
+	sent := "everything that route " + route + " has sent"
+	if r.Ignored > 0 {
+		sent += ", except the types that it ignores"
+	}
 	switch {
 	case r.Failed():
 	case r.Compared == 0:
@@ -315,9 +330,12 @@ func verifyVerdicts(c *config.Config, r *verify.Report) (lines []string) {
 	case r.Undecided+r.Unknown > 0:
 		say(display.VerdictNote+" no message is known to be missing, but %s could not be verified", phrase.Count(r.Undecided+r.Unknown, "message"))
 	case r.Waiting > 0:
-		say(display.VerdictNote+" consumer %s has handled everything that route %s has sent, but the route has not sent %s yet", consumer, route, phrase.Count(r.Waiting, "message"))
+		say(display.VerdictNote+" consumer %s has handled %s, but the route has not sent %s yet", consumer, sent, phrase.Count(r.Waiting, "message"))
 	default:
-		say(display.VerdictWell+" Consumer %s has handled everything that route %s has sent.", consumer, route)
+		say(display.VerdictWell+" Consumer %s has handled %s.", consumer, sent)
+	}
+	if r.MaybeIgnored > 0 {
+		say(display.VerdictNote+" the inbox lacks %s, which may be ignored or lost: %s. Run verify again while workers of one release are running", phrase.Count(r.MaybeIgnored, "message"), r.WhyMaybeIgnored)
 	}
 	if r.LookBackExceeded {
 		say(display.VerdictNote+" only %s from before --since were searched for scheduled messages. Remove --since to compare all", phrase.Count(verify.LookBack, "message"))
@@ -339,11 +357,13 @@ func verdictLines(c *config.Config, r *verify.Report, inbox string) []string {
 	}
 	add(r.Handled, "handled")
 	add(r.Missing, "missing")
+	add(r.Ignored, "ignored")
+	add(r.MaybeIgnored, "unknown: ignored or lost")
 	add(r.Unrouted, "unrouted")
 	add(r.Replaying, "replaying: not sent again yet")
 	add(r.Waiting, "not sent yet: waiting, scheduled or failed")
 	add(r.NotSent-r.Unrouted-r.Replaying-r.Waiting, "not sent: expired or discarded")
-	add(r.Unknown, "unknown: erased, deleted meanwhile, older than the inbox's records (inbox_retention), or from before the route's topics changed")
+	add(r.Unknown-r.MaybeIgnored, "unknown: erased, deleted meanwhile, older than the inbox's records (inbox_retention), or from before the route's topics changed")
 	if r.Behind {
 		add(r.Undecided, "undecided: the consumer is still catching up. Run this again later, or raise --max-wait")
 	} else {

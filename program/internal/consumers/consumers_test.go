@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/outbox"
@@ -41,12 +42,13 @@ type world struct {
 	deleted int64 // up to this number
 	erased  int64 // likewise
 	has     func(n int64) bool
+	traffic []admin.Traffic
 	err     error
 	scans   int
 }
 
 func (w *world) Status(context.Context, admin.StatusOptions) (admin.Status, error) {
-	return admin.Status{At: now, Routes: []admin.RouteStatus{{Name: "r", Shards: []admin.ShardStatus{{Position: last}}}}}, nil
+	return admin.Status{At: now, Routes: []admin.RouteStatus{{Name: "r", Traffic: w.traffic, Shards: []admin.ShardStatus{{Position: last}}}}}, nil
 }
 
 func (w *world) Scan(_ context.Context, s admin.Scan) (found admin.Window, _ error) {
@@ -91,6 +93,7 @@ func (w *world) watch(c config.Consumer) *Watch {
 func upTo(end int64) func(int64) bool { return func(n int64) bool { return n <= end } }
 
 func TestDelayIsTheAgeOfTheOldestLackingMessage(t *testing.T) {
+	ignoresCommon := []admin.Traffic{{Calls: &admin.Calls{}, Events: &contract.Events{Ignored: []contract.Event{{Topic: "common"}}}}}
 	for name, c := range map[string]struct {
 		world
 		config.Consumer
@@ -105,6 +108,7 @@ func TestDelayIsTheAgeOfTheOldestLackingMessage(t *testing.T) {
 		"old ones erased":    {world: world{has: upTo(0), erased: 700_000}, oldest: 700_001, scans: 35},
 		"a stuck partition":  {world: world{has: func(n int64) bool { return n < 900_000 || n%8 != 0 }}, oldest: 900_000, scans: 35},
 		"takes one topic":    {world: world{has: func(n int64) bool { return n%10 == 0 }}, Consumer: config.Consumer{Topics: []string{"rare"}}, scans: 1},
+		"ignores a type":     {world: world{has: func(n int64) bool { return n%10 == 0 }, traffic: ignoresCommon}, scans: 1},
 		"began later":        {world: world{has: func(n int64) bool { return n >= last-5 }}, Consumer: config.Consumer{Since: now.Add(-5 * time.Second)}, scans: 1},
 		"may have forgotten": {world: world{has: upTo(0)}, Consumer: config.Consumer{InboxRetention: time.Hour}, oldest: last - 3599, scans: 35},
 	} {

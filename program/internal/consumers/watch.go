@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -108,7 +109,7 @@ func (w *Watch) measure(c *consumer) (delay overview.Delay, err error) {
 	if route == nil { // no relay has served it, so nothing was sent
 		return delay, nil
 	}
-	s := search{consumer: c, scan: w.scan, now: status.At}
+	s := search{consumer: c, scan: w.scan, now: status.At, handler: adminview.HandlerOf(&status, c.route)}
 	for _, shard := range route.Shards {
 		if err := s.shard(ctx, shard.Shard, shard.Position); err != nil {
 			return delay, err
@@ -138,8 +139,9 @@ const (
 // but what it finds is really not in the inbox.
 type search struct {
 	*consumer
-	scan func(context.Context, admin.Scan) (admin.Window, error)
-	now  time.Time // by the database's clock
+	scan    func(context.Context, admin.Scan) (admin.Window, error)
+	now     time.Time // by the database's clock
+	handler adminview.Handler
 
 	oldest admin.Place
 	age    time.Duration
@@ -192,7 +194,9 @@ func (s *search) take(ctx context.Context, shard int, end int64) (sample, error)
 	if err != nil {
 		return got, err
 	}
-	items := slices.DeleteFunc(w.Items, func(m admin.Item) bool { return !s.takes(m.Topic) })
+	items := slices.DeleteFunc(w.Items, func(m admin.Item) bool {
+		return !s.takes(m.Topic) || s.handler.Ignoring(m.Topic, m.Type) != adminview.NotIgnored
+	})
 	if got.empty = len(items) == 0; len(items) > sampleSize {
 		items = items[len(items)-sampleSize:]
 		got.from = items[0].Seq - 1

@@ -17,19 +17,27 @@ const maxGroups = 1000
 type Report struct {
 	Route    string `json:"route"`
 	Consumer string `json:"consumer"`
+	// Handler means that the route has a handler.
+	Handler bool `json:"handler,omitempty"`
 	// At is when the comparison began, by the database's clock.
 	At time.Time `json:"at"`
 	// Oldest is when the oldest of the compared messages was enqueued.
 	Oldest time.Time `json:"oldest_at,omitzero"`
 
-	// Compared is the sum of the next five counts.
+	// Compared is the sum of the next six counts.
 	Compared int `json:"compared"`
 	Handled  int `json:"handled"`
 	Missing  int `json:"missing"`
+	// Ignored counts sent messages without a record whose type the consumer ignores. For a handler, all its workers must.
+	Ignored int `json:"ignored"`
 	// NotSent counts messages that wait, are unrouted, have failed or expired, or were discarded.
 	NotSent int `json:"not_sent"`
 	// Unknown counts messages that the inbox may have forgotten, or that the route may not have taken.
 	Unknown int `json:"unknown"`
+	// MaybeIgnored is the part of Unknown that the inbox lacks, and that the route's handler may have ignored.
+	// WhyMaybeIgnored says why that is not known.
+	MaybeIgnored    int    `json:"maybe_ignored,omitempty"`
+	WhyMaybeIgnored string `json:"why_maybe_ignored,omitempty"`
 	// Undecided counts messages that the inbox lacks, and that may still come. Behind or Full says why.
 	Undecided int `json:"undecided"`
 	// Behind means that the consumer was still catching up after Check.MaxWait.

@@ -62,6 +62,8 @@ type Check struct {
 	Route, Consumer string
 	// Takes reports whether the consumer takes a topic.
 	Takes func(topic string) bool
+	// Ignores are types that the consumer ignores. Workers report those of the route's own handler.
+	Ignores []string
 	// Filter selects by Key, KeyPrefix, Type, Header and Payload. Its other fields are ignored.
 	Filter admin.Filter
 	// Start and Until limit when the messages were enqueued. Each may be zero.
@@ -111,6 +113,7 @@ type Run struct {
 	Report
 
 	check     Check
+	handler   adminview.Handler
 	shards    []admin.ShardStatus
 	batches   []batch       // after the comparison they hold the missing messages
 	witnesses []suspect     // messages that the inbox had at the first look
@@ -142,6 +145,8 @@ func Compare(ctx context.Context, c Check) (*Run, error) {
 	}
 	r := &Run{check: c, shards: route.Shards, ahead: layout.Now.Sub(began), routeRemembers: Forever}
 	r.Report = Report{Route: c.Route, Consumer: c.Consumer, At: layout.Now.UTC(), Groups: []Group{}, Messages: []Message{}}
+	r.handler = adminview.HandlerOf(&status, c.Route)
+	r.Handler = r.handler.Exists()
 	if d, ends := layout.InboxRetention[c.Route]; ends {
 		r.routeRemembers = d
 	}
@@ -236,12 +241,15 @@ func (r *Run) firstLook(ctx context.Context, shard int, items []admin.Item) erro
 // excuse reports whether there is a reason why the inbox lacks the message. If so, it counts it.
 func (r *Run) excuse(m *admin.Item) bool {
 	forgotten := stored.MayBeForgotten(stored.EarliestSend(m.CreatedAt, m.NotBefore), r.now(), r.check.Remembers)
+	ignoring := r.handler.Ignoring(m.Topic, m.Type)
 	switch {
 	case m.State == outbox.StateExpired, m.State == outbox.StateDiscarded:
 		r.NotSent++
 	case m.State == admin.NoRoute:
 		r.NotSent++
 		r.Unrouted++
+	case m.State == outbox.StateSent && (ignoring == adminview.Ignored || slices.Contains(r.check.Ignores, m.Type)):
+		r.Ignored++
 	case m.Replay > 0 && !forgotten: // a replay repairs nothing until it arrives
 		return false
 	case m.State != outbox.StateSent && m.State != admin.Unknown:
@@ -249,6 +257,10 @@ func (r *Run) excuse(m *admin.Item) bool {
 		r.Waiting++
 	case m.State == admin.Unknown, m.Expires.Equal(stored.ErasedExpires), forgotten:
 		r.Unknown++
+	case ignoring == adminview.MaybeIgnored:
+		r.Unknown++
+		r.MaybeIgnored++
+		r.WhyMaybeIgnored = r.handler.WhyMaybeIgnored()
 	default:
 		return false
 	}

@@ -133,7 +133,7 @@ func (w *world) compare(want counts) *Run {
 	r, err := Compare(w.t.Context(), w.check)
 	w.must(err)
 	got := counts{r.Handled, r.Missing, r.NotSent, r.Unknown, r.Undecided}
-	if got != want || r.Compared != r.Handled+r.Missing+r.NotSent+r.Unknown+r.Undecided {
+	if got != want || r.Compared != r.Handled+r.Missing+r.Ignored+r.NotSent+r.Unknown+r.Undecided {
 		w.t.Fatalf("of %d: %+v, want %+v", r.Compared, got, want)
 	}
 	return r
@@ -144,6 +144,17 @@ func same(a, b []uuid.UUID) bool {
 }
 
 var order, refund = outbox.Message{Topic: "orders"}, outbox.Message{Topic: "refunds"}
+
+func TestTypesThatAConsumerIgnoresAreNotMissing(t *testing.T) {
+	inWorld(t, 0, func(w *world) {
+		w.send(3, outbox.Message{Topic: "orders", Type: "viewed"})
+		w.send(2, order)
+		w.check.Ignores = []string{"viewed"}
+		if r := w.compare(counts{missing: 2}); r.Ignored != 3 {
+			w.t.Errorf("%d are ignored", r.Ignored)
+		}
+	})
+}
 
 func TestExactlyTheLostAreNamedAndReplayed(t *testing.T) {
 	inWorld(t, 0, func(w *world) {

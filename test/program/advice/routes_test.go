@@ -1,6 +1,7 @@
 package advice_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/redisserver"
@@ -108,6 +110,14 @@ func routeIncidents() []incident {
 		{
 			name: "snoozed", stage: reject(outbox.Snooze(time.Hour, nil), retrying), problem: onShop(admin.KindRetrying),
 			shows: map[string][]string{"list --route --state retrying --wide": {"bad-1"}},
+		},
+		{
+			name: "no function", problem: onShop(admin.KindNoFunction),
+			stage: reject(outbox.Permanent(errors.New(stored.NoFunction+` topic "orders" without a type`)), failed),
+			shows: map[string][]string{"list --route --state retrying,failed --wide --error": {"bad-1", "without a type"}},
+			fixes: map[string]fix{
+				"retry --route --state failed --error": {before: fixCause, changes: states{"shop/bad-1": sent}, alsoEnds: []problem{onShop(admin.KindFailed)}},
+			},
 		},
 		{
 			name: "outage", stage: reject(errOutage, pending), problem: onShop(admin.KindAway),
