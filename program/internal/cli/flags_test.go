@@ -16,7 +16,7 @@ import (
 
 // notFilters are the text flags of message commands that select nothing. Any other one counts as a
 // filter, so a new flag fails these tests until it is checked or listed here.
-var notFilters = strings.Fields("by note to after inbox inbox-schema inbox-retention")
+var notFilters = strings.Fields("by note to after inbox inbox-schema inbox-retention ignore")
 
 func hasFlag(command *kong.Node, names ...string) bool {
 	return slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return slices.Contains(names, f.Name) })
