@@ -111,7 +111,30 @@ func (c *call) beginGivingUp(ctx context.Context, err error) []contract.Attempt 
 	}
 	w.r.counters.noteError(err, time.Now())
 	it.delivery.Attempts++
+	c.hasSpentAttempt = true
 	return w.r.attemptsOf(c)
+}
+
+// mustRecordFailure reports whether the give-up function has been unavailable within the handler's call. Such a message could
+// stay in memory, and the next lease would then repeat the handler's attempt. Requires route.mu.
+func (c *call) mustRecordFailure(err error) bool {
+	if err == nil || c.timing == withdrawn || c.overdue.recorded != nil {
+		return false
+	}
+	return outbox.ClassOf(err) == outbox.ClassUnavailable && outbox.SnoozeDelay(err) == 0
+}
+
+// recordFailure records the handler's attempt. The message comes again at once, and the next call shows whether there is an
+// outage. Requires route.mu.
+func (c *call) recordFailure(err error) {
+	w, it := c.queue.w, c.items[0]
+	c.queue.to.health.ProbeCancelled(c.probe)
+	if c.timedOut(err) && !outbox.IsUnsent(err) {
+		w.r.markUnanswered(it)
+	}
+	if !w.dropIfDiscarded(it) {
+		w.recordUnsent(it, Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts, Error: it.failure.Error, RetryAfter: time.Millisecond})
+	}
 }
 
 // isFinal reports whether the error of a message's present attempt fails it, whatever other calls return.
