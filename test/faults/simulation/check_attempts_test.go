@@ -74,7 +74,7 @@ func (c *checker) mostAttempts(route int, m *message, by time.Duration) int {
 		if a.batch > 0 { // only an error of a message that is alone counts
 			continue
 		}
-		if a.answer.costs() {
+		if a.answer.costs() || (a.answer == noFunction && !c.awaitsRollout(m, a)) {
 			spent++
 		}
 		if !a.answer.refusal() {

@@ -21,7 +21,7 @@ func (c *checker) handlerCalls(route int, m *message) {
 			fewest = fewestAttempts(route, d.attempts[:i], a)
 		}
 		spent, alone := a.told.Number-1, a.batch == 0
-		isLast := alone && a.told.Number >= r.maxAttempts()
+		isLast := alone && (a.told.Number >= r.maxAttempts() || a.isGiveUp())
 		enqueued := span{m.tx.from - c.slack(), m.tx.plus(c.slack()).to}
 		enqueuedAt := a.told.EnqueuedAt.Sub(c.past.origin)
 

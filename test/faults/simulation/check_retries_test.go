@@ -53,8 +53,8 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 		return revival{}, false
 	}
 	last := d.actions[len(d.actions)-1]
-	givenUp := last.was == outbox.StateFailed || last.was == outbox.StateDiscarded
-	if last.kind != admin.Retry || !givenUp || d.first.from < last.from {
+	wasEnded := last.was == outbox.StateFailed || last.was == outbox.StateDiscarded
+	if last.kind != admin.Retry || !wasEnded || d.first.from < last.from {
 		return revival{}, false
 	}
 	refusedAgain := slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.to >= last.from && a.from < d.first.from })

@@ -34,6 +34,7 @@ const (
 	ruleUnchanged  rule = "unchanged"   // 10
 	ruleBatch      rule = "batch"       // a handler's batch has at most its size, and no message that has spent attempts
 	ruleTold       rule = "told"        // a handler learns the true attempt and enqueue time
+	ruleGiveUp     rule = "give up"     // a give-up function is called exactly when its message would fail or expire
 	ruleTimer      rule = "timer"       // 12: a timer fires on time, or never, as its last committed action says
 	ruleRunning    rule = "running"     // 13: a deploy neither cancels nor repeats a running call
 	ruleResult     rule = "result"      // 13: a call that ends within the drain has its result recorded
@@ -113,7 +114,9 @@ func (c *checker) history() {
 			c.attempts(route, m)
 			c.charges(route, m)
 			c.handlerCalls(route, m)
+			c.giveUps(route, m)
 		}
+		c.givenUpCounts(route)
 		keys := c.byKey()
 		c.order(route, keys)
 		c.retryOrder(route, keys)
@@ -221,6 +224,11 @@ func (c *checker) faults(by time.Duration) (n int) {
 
 // Guarantee 6: "After max_attempts, or a permanent error, a message is kept as failed".
 func (c *checker) mayHaveFailed(index int, m *message, by time.Duration) bool {
+	return c.giveUpMayHaveFailed(index, m, by) || (!c.alwaysGivesUp(index, m) && c.handlerMayHaveFailed(index, m, by))
+}
+
+// handlerMayHaveFailed reports whether the message may have failed, were it not for a give-up function.
+func (c *checker) handlerMayHaveFailed(index int, m *message, by time.Duration) bool {
 	spent := c.mostAttempts(index, m, by)
 	return m.on[index].got(permanent, by) || c.anyRelay(index, span{m.tx.from, by}, func(r route) bool { return spent >= r.maxAttempts() })
 }
@@ -233,9 +241,16 @@ func (m *message) mayHaveExpired(by time.Duration) bool {
 	return m.expires > 0 && m.expires <= by+clockGrain || m.mayBeErased(by)
 }
 
+// mayEndExpired is like mayHaveExpired, but false if the message is given up instead.
+//
+// Guarantee 1: "messages that fail or expire".
+func (c *checker) mayEndExpired(route int, m *message, by time.Duration) bool {
+	return m.mayBeErased(by) || (m.mayHaveExpired(by) && !c.alwaysGivesUp(route, m))
+}
+
 // mayBeDropped reports whether the message may have expired or been discarded.
 //
 // Guarantee 1: "your own choices: a discard".
 func (c *checker) mayBeDropped(route int, m *message, by time.Duration) bool {
-	return m.mayHaveExpired(by) || m.on[route].did(admin.Discard, span{0, by}) || c.mayInheritDiscard(route, m)
+	return c.mayEndExpired(route, m, by) || m.on[route].did(admin.Discard, span{0, by}) || c.mayInheritDiscard(route, m)
 }

@@ -190,7 +190,7 @@ func (c *checker) mayInheritDiscard(index int, m *message) bool {
 // passedOver checks a message that the route has not sent, and will not send by itself.
 func (c *checker) passedOver(route int, m *message) {
 	reported := c.seen.listed[listing{"", m.id}].State == admin.NoRoute || m.discarded()
-	if c.owed(route, m) && !c.mayBeGivenUp(route, m) && !(reported && c.mayBeAbandoned(route, m, c.seen.to)) {
+	if c.owed(route, m) && !c.mayHaveEndedUnsent(route, m) && !(reported && c.mayBeAbandoned(route, m, c.seen.to)) {
 		c.report(violation{rule: ruleLost, route: route, message: m}, "is not sent at %v; reported as unrouted: %t", c.seen.to, reported)
 	}
 }
@@ -231,7 +231,7 @@ func (c *checker) mayHaveOutcome(m *message) bool {
 		state := c.seen.listed[listing{r.Settings.Name, m.id}].State
 		takes := c.anyRelay(i, always, func(r route) bool { return r.takes(m.topic) })
 		startsLater := m.tx.from <= c.past.routes[i].began && c.anyRelay(i, always, func(r route) bool { return r.Settings.Start == relay.StartNow })
-		if m.on[i].got(accepted, c.seen.to) || state != "" && state != admin.Skipped || takes && (startsLater || c.mayBeGivenUp(i, m)) {
+		if m.on[i].got(accepted, c.seen.to) || state != "" && state != admin.Skipped || takes && (startsLater || c.mayHaveEndedUnsent(i, m)) {
 			return true
 		}
 	}

@@ -52,7 +52,7 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 			possible = possible && !d.got(accepted, now) // its inbox has it
 		}
 	case outbox.StateExpired:
-		possible = m.mayHaveExpired(now)
+		possible = c.mayEndExpired(route, m, now)
 	case outbox.StateDiscarded:
 		possible = d.did(admin.Discard, always) || m.mayBeErased(now) || c.mayInheritDiscard(route, m)
 	case outbox.StateScheduled:
@@ -66,7 +66,7 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 // kept checks that a message which the route has yet to send is listed: on the route, or as unrouted. Retention
 // deletes what is neither, once another route has sent it.
 func (c *checker) kept(route int, m *message) {
-	if !c.owed(route, m) || m.on[route].got(accepted, c.seen.to) || c.mayBeGivenUp(route, m) || m.discarded() {
+	if !c.owed(route, m) || m.on[route].got(accepted, c.seen.to) || c.mayHaveEndedUnsent(route, m) || m.discarded() {
 		return
 	}
 	state := c.seen.listed[listing{c.seen.config[route].Settings.Name, m.id}].State
@@ -84,16 +84,16 @@ func (c *checker) replayed(route int, m *message) {
 		arrived := func(a *attempt) bool {
 			return (a.replay != 0 || c.topicChanged(route, m.topic)) && a.answer == accepted && a.from >= replay.from
 		}
-		if replay.kind == admin.Replay && !slices.ContainsFunc(d.attempts, arrived) && !c.mayBeGivenUp(route, m) {
+		if replay.kind == admin.Replay && !slices.ContainsFunc(d.attempts, arrived) && !c.mayHaveEndedUnsent(route, m) {
 			c.report(violation{rule: ruleReplay, route: route, message: m}, "was replayed at %v, but not sent", replay.from)
 		}
 	}
 }
 
-// mayBeGivenUp reports whether the message may have ended unsent, in a state that retention deletes.
+// mayHaveEndedUnsent reports whether the message may have ended unsent, in a state that retention deletes.
 //
 // Guarantee 1: "messages that fail or expire".
-func (c *checker) mayBeGivenUp(route int, m *message) bool {
+func (c *checker) mayHaveEndedUnsent(route int, m *message) bool {
 	return c.mayBeDropped(route, m, c.seen.to) || c.plan.Retention.Failed > 0 && c.mayHaveFailed(route, m, c.seen.to)
 }
 
@@ -105,7 +105,7 @@ func (c *checker) absent(route int, m *message) {
 	c.replayed(route, m)
 	switch first := m.on[route].first; {
 	case !c.owed(route, m):
-	case !m.on[route].got(accepted, c.seen.to) && (!c.mayBeGivenUp(route, m) || c.seen.listed[listing{"", m.id}].State == admin.NoRoute):
+	case !m.on[route].got(accepted, c.seen.to) && (!c.mayHaveEndedUnsent(route, m) || c.seen.listed[listing{"", m.id}].State == admin.NoRoute):
 		c.passedOver(route, m)
 	case keep < 0 || m.tx.from+keep > c.seen.to+clockGrain:
 		c.report(violation{rule: ruleRetention, route: route, message: m}, "is gone at %v", c.seen.to)

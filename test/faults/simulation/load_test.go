@@ -15,6 +15,7 @@ import (
 type load struct {
 	Name   string // unique in a plan
 	Topics []string
+	Type   string
 	Count  int
 	Over   time.Duration // 0: a burst
 	Bytes  int           // the largest payload has about this size
@@ -73,7 +74,7 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 		id: uuid.New(), name: fmt.Sprint(l.Name, ".", i), topic: pick(random, l.Topics...), key: fmt.Sprint("k", random.IntN(max(l.Keys, 1))),
 		load: l.Name, tx: tx, index: i, on: make([]delivery, len(w.plan.Routes)),
 	}
-	m.takes = l.Takes
+	m.takes, m.eventType = l.Takes, l.Type
 	if len(l.Answers) > 0 {
 		m.firstAnswer = l.Answers[i%len(l.Answers)]
 	}
@@ -89,7 +90,7 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 	if l.Bytes > 0 {
 		m.padding = random.IntN(l.Bytes) >> random.IntN(4) // most are much smaller
 	}
-	out := outbox.Message{ID: m.id, Topic: m.topic, Key: m.key, Payload: m.payload()}
+	out := outbox.Message{ID: m.id, Topic: m.topic, Key: m.key, Type: l.Type, Payload: m.payload()}
 	if chance(l.Scheduled) {
 		m.notBefore = tx.from + w.scale(l.Delay)
 		out.NotBefore = w.epoch.Add(m.notBefore)

@@ -65,13 +65,15 @@ type event interface{ run(*world) }
 // route is one version of a route's configuration. Routes are identified by their index in the plan,
 // because a deploy can rename them.
 type route struct {
-	Settings     relay.Route // without a Publisher
-	Mode         mode
-	BatchSize    int  // only the mode handler uses it
-	ExtraCalls   int  // likewise; see prefetcher
-	Transactions bool // likewise: each call has one
-	Off          bool // relays do not serve it
-	Receiver     receiver
+	Settings       relay.Route // without a Publisher
+	Mode           mode
+	BatchSize      int            // only the mode handler uses it
+	ExtraCalls     int            // likewise; see prefetcher
+	Transactions   bool           // likewise: each call has one
+	GiveUp         giveUpFunction // likewise
+	LacksAddedType bool           // likewise: it has no function for addedType
+	Off            bool           // relays do not serve it
+	Receiver       receiver
 }
 
 // takes does not use relay.Matcher, so that the checker shares no code with the relay.
@@ -124,7 +126,7 @@ func (r receiver) destination(topic, key string) string {
 	return ""
 }
 
-// changes has a change for each field of relay.Route.
+// changes has a change for each field of relay.Route, and one for the handler's code.
 var changes = map[string]func(*route){
 	"Topics":         func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics), newTopic) },
 	"Topics/swap":    func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics[1:]), newTopic) },
@@ -145,6 +147,7 @@ var changes = map[string]func(*route){
 	"PublishTimeout": func(r *route) { toggle(&r.Settings.PublishTimeout, 2*time.Second) },
 	"DeletePrinted":  func(r *route) { toggle(&r.Settings.DeletePrinted, true) },
 	"Receipts":       func(r *route) { toggle(&r.Settings.Receipts, true) },
+	"Function":       func(r *route) { r.LacksAddedType = false },
 }
 
 const newTopic, tenantHeader = "new", "tenant"

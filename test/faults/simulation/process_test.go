@@ -56,7 +56,9 @@ func (w *world) start(life lifetime) *process {
 		defer disconnect()
 		err := p.run(ctx)
 		w.logf("%s exits: %v", p.name, err)
+		stats := p.relays[0].Stats() // another one only prints
 		w.locked(func() {
+			p.noteGivenUp(stats.Routes)
 			p.to, p.serving.to = w.now(), min(p.serving.to, w.now())
 			p.exitErr = err
 			p.noteExpiredDrain()

@@ -86,6 +86,25 @@ var fallbacks = []situation{
 	{"an interrupted statement", func(w *world) bool { return len(w.struck) > 0 }},
 }
 
+var givingUp = []situation{
+	{"a give-up in the handler's call", givenUp(func(a *attempt, _ route) bool { return a.continues != nil && a.gaveUp() })},
+	{"a give-up after the last attempt", givenUp(func(a *attempt, r route) bool { return a.told.Number > r.maxAttempts() })},
+	{"a give-up in a call of its own", givenUp(func(a *attempt, _ route) bool {
+		return a.continues == nil && a.told.Failure.State == outbox.StateFailed
+	})},
+	{"a give-up after an expiry", givenUp(func(a *attempt, _ route) bool { return a.told.Failure.State == outbox.StateExpired })},
+	{"a give-up of a batch handler", givenUp(func(_ *attempt, r route) bool { return r.BatchSize > 0 })},
+	{"a give-up in a left call", givenUp(func(a *attempt, _ route) bool { return a.continues != nil && a.continues.leftAt > 0 })},
+	{"a give-up that the inbox skips", givenUp(func(a *attempt, _ route) bool { return a.skipped })},
+	{"a give-up that is cancelled", givenUp(func(a *attempt, _ route) bool { return a.cancelled })},
+	{"a give-up function that fails", settled(bothErrors)},
+	{"a give-up function that snoozes", givenUp(func(a *attempt, _ route) bool { return a.answer == snoozed })},
+	{"a give-up function that is unavailable", givenUp(func(a *attempt, _ route) bool { return a.answer == unavailable })},
+	{"a give-up function that crashes", givenUp(func(a *attempt, _ route) bool { return a.answer == crashed })},
+	{"a handler that the inbox skips after a give-up", attempted(func(a *attempt, _ route) bool { return a.skipped && !a.isGiveUp() })},
+	{"a type without a function", attempted(func(a *attempt, _ route) bool { return a.answer == noFunction })},
+}
+
 // onPostgres are the situations that need its server.
 var onPostgres = []situation{
 	{"an overdue timer under an old snapshot", (*world).hasOverdueTimerInSnapshot},
@@ -97,7 +116,7 @@ type reach map[string]int
 func situationsOn(b backend) []situation {
 	switch b.name {
 	case inMemory.name:
-		return slices.Concat(limits, fallbacks)
+		return slices.Concat(limits, fallbacks, givingUp)
 	case postgres.name:
 		return onPostgres
 	}
@@ -175,6 +194,10 @@ func attempted(is func(*attempt, route) bool) func(*world) bool {
 
 func left(is func(*attempt, route) bool) func(*world) bool {
 	return attempted(func(a *attempt, r route) bool { return a.leftAt > 0 && is(a, r) })
+}
+
+func givenUp(is func(*attempt, route) bool) func(*world) bool {
+	return attempted(func(a *attempt, r route) bool { return a.isGiveUp() && is(a, r) })
 }
 
 func interrupted(kind statement) func(*world) bool {

@@ -95,8 +95,12 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 		r.wasParked, r.reloaded = d.wasParked, d.reloaded
 		r.told = contract.AttemptOf(ctx, i)
 		r.waited, _ = ctx.Value(waitedKey{}).(time.Duration)
-		r.planned, r.blameless = p.decide(m)
-		if p.Mode.perMessage() && len(d.attempts) == 0 && !r.planned.refusal() {
+		d.joinCall(ctx, r.attempt)
+		r.planned, r.blameless = p.decide(m, r.attempt)
+		if r.isGiveUp() && !r.skipped && !r.blameless {
+			r.told.Failure.Reach()
+		}
+		if p.Mode.perMessage() && len(d.attempts) == 0 && !r.planned.refusal() && r.planned != noFunction {
 			takes = max(takes, m.takes)
 		}
 		d.attempts, requests = append(d.attempts, r.attempt), append(requests, r)
@@ -147,10 +151,17 @@ func (p *publisher) end(requests []request, all answer) (results []outbox.Result
 				d.first = r.attempt
 			}
 		}
-		w.logf("%s sends %s on %s, since %v: %s", p.p.name, r.message, p.Settings.Name, r.from, r.answer)
-		err := r.answer.err()
-		if r.answer == snoozed {
+		text := string(r.answer)
+		if r.isGiveUp() {
+			text = giveUpError + text
+		}
+		w.logf("%s sends %s on %s, since %v: %s", p.p.name, r.message, p.Settings.Name, r.from, text)
+		err := r.answer.classify(errors.New(text))
+		switch r.answer {
+		case snoozed:
 			err = outbox.Snooze(w.scale(snoozeDelay), err)
+		case noFunction, rolledBack:
+			err = cmp.Or(p.noFunctionError(requests), err)
 		}
 		results = append(results, outbox.Result{Err: err})
 	}
@@ -200,9 +211,15 @@ func (p *publisher) followersFillMemory(msgs []outbox.Message) bool {
 
 // decide returns the answer to the next attempt. Apart from outages and the rate limit, it depends only
 // on the seed, the message and the number of the attempt.
-func (p *publisher) decide(m *message) (_ answer, blameless bool) {
+func (p *publisher) decide(m *message, next *attempt) (_ answer, blameless bool) {
 	if p.p.refused != unanswered {
 		return p.p.refused, true
+	}
+	if p.lacksFunction(m.event()) {
+		return noFunction, false
+	}
+	if next.skipped = m.on[p.index].inboxSkips(next); next.skipped {
+		return accepted, false
 	}
 	if o := p.p.w.outageFor(p.index, m); o != nil {
 		p.p.w.crashReceiver(o)
@@ -210,6 +227,9 @@ func (p *publisher) decide(m *message) (_ answer, blameless bool) {
 	}
 	if p.overLimit() {
 		return throttled, true
+	}
+	if next.isGiveUp() {
+		return p.decideGiveUp(m), false
 	}
 	r, random := p.Receiver, p.p.w.random("fault", p.index, m.name)
 	number := m.on[p.index].faultsMet()
@@ -249,9 +269,10 @@ func (p *publisher) overLimit() bool {
 	return false
 }
 
-// err classifies the answer as our publishers do.
-func (a answer) err() error {
-	err := errors.New(string(a))
+func (a answer) err() error { return a.classify(errors.New(string(a))) }
+
+// classify gives an error the class that our publishers give it after this answer.
+func (a answer) classify(err error) error {
 	switch a {
 	case accepted:
 		return nil

@@ -65,7 +65,7 @@ func TestCheckerNotices(t *testing.T) {
 			mustNotice(t, w, ruleBacklog)
 		})
 	}
-	for _, c := range falsifiedBacklogs {
+	for _, c := range slices.Concat(falsifiedBacklogs, falsifiedGiveUps) {
 		t.Run(c.name, func(t *testing.T) {
 			w := verify(t, inMemory, c.plan, options{timed: true})
 			c.falsify(w.messages[0], w.messages[len(w.messages)-1])
@@ -82,13 +82,16 @@ func mustNotice(t *testing.T, w *world, want rule) {
 	}
 }
 
-// falsifiedBacklogs are the cases for rules that compare messages. falsify gets the first and the last one.
-var falsifiedBacklogs = []struct {
+// falsification is a case with a plan of its own. falsify gets the first and the last message.
+type falsification struct {
 	name    string
 	want    rule
 	plan    plan
 	falsify func(first, last *message)
-}{
+}
+
+// falsifiedBacklogs are the cases for rules that compare messages.
+var falsifiedBacklogs = []falsification{
 	{"turns of keys", ruleTurns, behindABacklog(relay.Route{}, burst("hot", 30, 1)), enqueuedTogether},
 	{"turns of tenants", ruleTurns, behindABacklog(relay.Route{TenantHeader: tenantHeader}, burst("busy", 30, 30)), enqueuedTogether},
 	{"probes", ruleProbes, plan{Routes: plainWebhook, Steps: []step{

@@ -12,6 +12,7 @@ import (
 )
 
 // storm returns a plan with many discards, erasures and retries while long calls run, usually during a deploy.
+// Most handlers have a give-up function.
 func storm(seed int64) plan {
 	r := rand.New(rand.NewPCG(uint64(seed), 8))
 	p := duringSlowCalls(pick(r, handler, handler, webhook), pick(r, 1, 2, 3))
@@ -43,6 +44,11 @@ func storm(seed int64) plan {
 	if r.IntN(3) > 0 {
 		const overlap = 3 * time.Second
 		add(pick[event](r, restart{}, deploy{Change: "To", Overlap: overlap}, deploy{Change: "Topics", Overlap: overlap}, pause{For: overlap}))
+	}
+	if r.IntN(3) > 0 {
+		p.Routes[0].GiveUp = drawGiveUp(r, onlyA)
+		add(load{Name: "brief", Topics: onlyA, Count: 12, Keys: 4, Expiring: 50, Lifetime: time.Second, Answers: []answer{permanent, snoozed, accepted}})
+		add(act{Action: admin.Replay, Percent: 30})
 	}
 	return p
 }
