@@ -19,6 +19,8 @@ PATIENCE = int(os.environ["PATIENCE_SECONDS"])
 COUNTS = {"plain": 12, "commit": 3, "slow": 2, "mail": 12, "batch": 2, "snooze": 3}  # above the limit of the log
 DUPLICATE = "INSERT INTO checked_at_commit VALUES (1), (1)"
 
+sentry_sdk.set_tag("call", "none")  # creates a scope that all calls inherit
+
 topics = {name: postrider.Topic(name, dict) for name in COUNTS}
 tagged = {name: threading.Event() for name in ("plain", "mail")}
 
