@@ -58,6 +58,10 @@ func openPostgres(t *testing.T, url string) *database {
 
 func (db *database) isMySQL() bool { return strings.HasPrefix(db.url, "mysql") }
 
+func (db *database) isSQLite() bool { return strings.HasPrefix(db.url, "sqlite:") }
+
+func (db *database) isPostgres() bool { return !db.isMySQL() && !db.isSQLite() }
+
 // logRows shows the first rows of a query, to explain a failure.
 func (db *database) logRows(query string) {
 	var rows sql.NullString
@@ -101,7 +105,7 @@ func message(topic, key string, steps ...step) outbox.Message {
 }
 
 func numbered(topic, key string, n int, steps ...step) outbox.Message {
-	return outbox.Message{ID: uuid.New(), Topic: topic, Key: key, Payload: must(json.Marshal(payload{n, steps}))}
+	return outbox.Message{ID: uuid.New(), Topic: topic, Key: key, Payload: must(json.Marshal(payload{N: n, Steps: steps}))}
 }
 
 // messages returns count messages with different keys.
@@ -172,7 +176,6 @@ func (db *database) awaitState(want string, msgs ...outbox.Message) {
 	}
 }
 
-// expectError checks the error that operators see for a message.
 // releaseKeys waits until a later message is blocked behind each of these failed ones, and then lets it pass. A task
 // has no key, so it blocks nothing.
 func (db *database) releaseKeys(failed ...outbox.Message) {
@@ -189,6 +192,7 @@ func (db *database) releaseKeys(failed ...outbox.Message) {
 	}
 }
 
+// expectError checks the error that operators see for a message.
 func (db *database) expectError(m outbox.Message, part string) {
 	db.t.Helper()
 	var text string
@@ -251,6 +255,8 @@ func (db *database) expectNumbers(handler, key, want string) {
 	numbers := "string_agg(n::text, ' ' ORDER BY " + db.order() + ")"
 	if db.isMySQL() {
 		numbers = "group_concat(n ORDER BY " + db.order() + " SEPARATOR ' ')"
+	} else if db.isSQLite() {
+		numbers = "group_concat(n, ' ' ORDER BY " + db.order() + ")"
 	}
 	check(db.t, db.has(want, fmt.Sprintf("SELECT coalesce(%s, '') FROM effects WHERE handler = '%s' AND k = '%s'", numbers, handler, key)))
 }

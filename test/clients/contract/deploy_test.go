@@ -3,75 +3,192 @@
 package contract
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
 const (
 	paid     = "order.paid"
-	viewed   = "order.viewed"   // declared, but no handler takes it
-	refunded = "order.refunded" // only the new version knows it
+	viewed   = "order.viewed"   // billing ignores it
+	refunded = "order.refunded" // only the new version of billing has a function for it
+
+	// noEffect is the number of a message that no function may get.
+	noEffect = -1
 )
 
-// version returns a worker whose handler has a function for the messages without a type, and one for
-// each of the events.
+// version returns a worker that declares all types. Its handler billing has a function for each of these, and a message
+// that spends an attempt fails.
 func version(events ...string) description {
-	d := description{Events: append([]string{viewed}, events...)}
-	for _, event := range append([]string{""}, events...) {
+	d := description{Events: []string{paid, viewed, refunded}}
+	for _, event := range events {
 		d.Handlers = append(d.Handlers, handler{
-			Name: "billing", Topic: "orders", Event: event,
-			Concurrency: 4, MaxAttempts: 10_000, RetryMS: 500,
+			Name: "billing", Topic: "orders", Event: event, Ignore: []string{viewed}, Concurrency: 4, MaxAttempts: 1,
 		})
 	}
 	return d
 }
 
 // newEvent returns a message of a producer that has added a field to the payload.
-func newEvent(eventType, key string, n int) outbox.Message {
-	m := message("orders", key)
+func newEvent(topic, eventType, key string, n int) outbox.Message {
+	m := message(topic, key)
 	m.Type = eventType
 	m.Payload = must(json.Marshal(struct {
 		payload
 		Coupon map[string]any `json:"coupon"`
-	}{payload{n, []step{insert}}, map[string]any{"code": "SPRING", "percent": 10}}))
+	}{payload{N: n, Steps: []step{insert}}, map[string]any{"code": "SPRING", "percent": 10}}))
 	return m
 }
 
-func TestProducerAheadOfItsHandlersLosesNothing(t *testing.T) {
-	each(t, everyVariant.except("it has no event types", untyped, task), func(t *testing.T, v variant) {
-		const skipped = -1 // the number of a message that must have no effect
-		db := v.postgres(t)
-		var known []outbox.Message
-		for n := range 6 * scale() {
-			known = append(known, newEvent([]string{"", paid, paid}[n%3], "known", n))
+// ignoreOption returns how a user of the language ignores a type.
+func (l language) ignoreOption(eventType string) string {
+	switch l {
+	case golang:
+		return fmt.Sprintf(".Ignoring(%q)", eventType)
+	case node:
+		return fmt.Sprintf("the option ignore: [%q]", eventType)
+	default:
+		return fmt.Sprintf("the option ignore=[%q]", eventType)
+	}
+}
+
+// The producer sends the new type before, during and after the deploy.
+func TestDeployThatAddsAFunctionLosesNothing(t *testing.T) {
+	eachAlsoOnMySQLAndSQLite(t, withEventTypes, func(t *testing.T, v variant, db *database) {
+		before, after := version("", paid), version("", paid, refunded)
+		before.Handlers = append(before.Handlers, ignoringHandlers...)
+		after.Handlers = append(after.Handlers, noLongerIgnoringHandlers...)
+		old := v.start(db, before)
+		old.awaitReady()
+		old.part(db, "ignored types count as sent, without an inbox record", testIgnoredTypes)
+		if v.kind == batch {
+			old.part(db, "a batch goes without its ignored messages", testIgnoredTypesInsideBatches)
 		}
-		known = amid(known, []outbox.Message{newEvent(viewed, "known", skipped)})
-		ahead := []outbox.Message{newEvent("", "ahead", 0), newEvent(refunded, "ahead", 1), newEvent(paid, "ahead", 2)}
-		db.enqueue(amid(known, ahead)...)
+		old.part(db, "a list holds only for its topic", testIgnoreBelongsToItsTopic)
 
-		old := v.start(db, version(paid))
-		db.awaitSent("billing", len(known)+1)
-		db.await(1, fmt.Sprintf(`SELECT count(*) FROM @messages
-			WHERE state = 'retrying' AND attempts > 1 AND error LIKE '%%%s%%'`, refunded))
-		db.expectNumbers("billing", "ahead", "0")
-
-		updated := v.start(db, version(paid, refunded))
+		stopOrders := placeOrders(db)
+		old.part(db, "only the key of a type without a function waits", testTypeWithoutAFunctionWaits)
+		if db.isSQLite() { // it has one worker at a time
+			old.stop()
+		}
+		updated := v.start(db, after)
 		updated.awaitReady()
-		old.terminate()
-		if code := old.exitCode(); code != 0 {
-			t.Errorf("exit code %d", code)
-		}
-		db.awaitSent("billing", len(known)+len(ahead))
-		db.expectTotal("billing", len(known)-1+len(ahead))
-		for _, r := range append(old.receipts("billing"), updated.receipts("billing")...) {
-			if r.Type != r.Event {
-				t.Errorf("a function got a message of another type: %+v", r)
+		updated.awaitEvents(1, "started billing") // it has its share, and the old worker has the other shard
+		serveEachShardWithPayments(db)
+		old.stop()
+		handled := stopOrders()
+
+		awaitBacklog(db, "billing", handled+shards+waitingEffects)
+		db.awaitAllSent()
+		updated.part(db, "a replay reaches ignored messages", testReplayReachesIgnoredMessages)
+		db.execute("DELETE FROM effects WHERE handler <> 'billing'") // a replay comes out of order
+		db.expectEffectsInOrder()
+		for _, w := range []*worker{old, updated} {
+			w.expectFirstAttempts("billing")
+			w.expectEvents(0, "empty batch")
+			for _, r := range w.receipts("billing") {
+				if r.Type != r.Event {
+					t.Errorf("a function got a message of another type: %+v", r)
+				}
 			}
 		}
-		db.expectEffectsInOrder()
-		old.expectEvents(0, "empty batch")
 	})
+}
+
+// awaitBacklog waits for a handler's effects as long as they grow, because a busy machine builds up a larger backlog.
+func awaitBacklog(db *database, handler string, want int) {
+	db.t.Helper()
+	query := fmt.Sprintf("SELECT count(*) FROM effects WHERE handler = '%s'", handler)
+	for got := 0; got < want; {
+		before := got
+		eventually(db.t, "the backlog shrinks", func() error {
+			check(db.t, db.QueryRow(query).Scan(&got))
+			return programs.Unless(got > before, "got %d effects, want %d", got, want)
+		})
+	}
+	db.expectTotal(handler, want)
+}
+
+// waitingEffects is how many effects the messages of testTypeWithoutAFunctionWaits have in the end.
+const waitingEffects = 4
+
+func testTypeWithoutAFunctionWaits(t *testing.T, db *database, w *worker) {
+	key, other := keyOnShard("ahead", 0), keyOnShard("other", 0)
+	refund, behind := newEvent("orders", refunded, key, 1), newEvent("orders", paid, key, 2)
+	db.enqueue(newEvent("orders", "", key, 0), refund, behind, newEvent("orders", paid, other, 0))
+	db.awaitStory("billing", other, "0")
+	expectNoFunction(db, w, "billing", refund, `topic "orders", type "order.refunded"`)
+	db.awaitStanding("billing", behind, outbox.StateBlocked)
+	db.awaitStory("billing", key, "0")
+}
+
+// expectNoFunction checks that a message waits without spending attempts, and that its error names the line to add.
+func expectNoFunction(db *database, w *worker, handler string, m outbox.Message, event string) {
+	db.t.Helper()
+	got := db.awaitStanding(handler, m, outbox.StateRetrying)
+	problem, advice := "the handler has no function for "+event+": deploy one, or add ", w.lang.ignoreOption(m.Type)
+	if got.Attempts != 0 || !strings.Contains(got.Error, problem) || !strings.Contains(got.Error, advice) {
+		db.t.Errorf("got %+v, want no attempts, and %q and %q in the error", got, problem, advice)
+	}
+}
+
+// serveEachShardWithPayments returns when the owner of each shard has passed the refunds that were enqueued so far.
+func serveEachShardWithPayments(db *database) {
+	db.t.Helper()
+	for shard := range shards {
+		key := keyOnShard("overlap", shard)
+		db.enqueue(newEvent("orders", paid, key, 0))
+		db.awaitStory("billing", key, "0")
+	}
+}
+
+// placeOrders enqueues in the background. Each round begins an order, and adds the next event to each unfinished one.
+// stop returns how many of the messages must have an effect.
+func placeOrders(db *database) (stop func() int) {
+	const pause = 200 * time.Millisecond
+	life := []struct {
+		event string
+		n     int
+	}{{"", 0}, {viewed, noEffect}, {refunded, 1}, {paid, 2}}
+	ctx, cancel := context.WithCancel(db.t.Context())
+	pool, writer := db.DB, outbox.NewWriter(db.inserter) // db.t changes with each part
+	enqueue := func(msgs []outbox.Message) error {
+		tx, err := pool.Begin()
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		if err := writer.Enqueue(context.WithoutCancel(ctx), tx, msgs...); err != nil {
+			return err
+		}
+		return tx.Commit()
+	}
+
+	handled, result := 0, make(chan error, 1)
+	go func() {
+		var err error
+		for round := 0; err == nil && ctx.Err() == nil; round++ {
+			var msgs []outbox.Message
+			for age, e := range life[:min(round+1, len(life))] {
+				msgs = append(msgs, newEvent("orders", e.event, fmt.Sprint("order", round-age), e.n))
+				if e.n != noEffect {
+					handled++
+				}
+			}
+			err = enqueue(msgs)
+			time.Sleep(pause)
+		}
+		result <- err
+	}()
+	return func() int {
+		cancel()
+		check(db.t, <-result)
+		return handled
+	}
 }

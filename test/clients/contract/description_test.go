@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// description sets up a worker. It arrives as JSON in the variable WORKER.
+// description sets up a worker. It arrives as JSON in the variable WORKER. The workers also run with the packages of
+// the latest release, so they use a newer option only if the description asks for it.
 type description struct {
 	Handlers []handler `json:"handlers"`
 	// Events are the event types that each typed topic declares, beside the messages without a type.
@@ -59,7 +60,13 @@ type handler struct {
 	Event       string `json:"event"`        // the one of Events that it takes; the messages without a type
 	BatchSize   int    `json:"batch_size"`   // 100
 	Continue    string `json:"continue"`     // the old name; none
+	// Ignore lists the types of its topic that need no function. It is for typed handlers.
+	Ignore []string `json:"ignore"`
+	// GiveUp adds a give-up function. In events, receipts and effects its name is giveUpOf(Name).
+	GiveUp bool `json:"give_up"`
 }
+
+func giveUpOf(handler string) string { return "give up " + handler }
 
 // kind says how a handler is declared. Go's worker cannot mix untyped handlers with the others.
 type kind string
@@ -95,6 +102,8 @@ func (d description) withDefaults() description {
 type payload struct {
 	N     int    `json:"n"`
 	Steps []step `json:"steps"`
+	// GiveUp has the steps of the give-up function.
+	GiveUp []step `json:"give_up,omitempty"`
 }
 
 type step struct {
@@ -120,6 +129,9 @@ var (
 )
 
 func fail(text string) step { return step{"fail", text} }
+
+// failUntil fails with the gate's name as the error, unless the test has opened that gate.
+func failUntil(gate string) step { return step{"closed", gate} }
 
 // reject fails with a permanent error.
 func reject(text string) step { return step{"reject", text} }

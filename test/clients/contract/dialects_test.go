@@ -4,12 +4,15 @@ package contract
 
 import (
 	"encoding/json"
+	"fmt"
+	"os/exec"
 	"slices"
 	"testing"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -29,29 +32,68 @@ func chooseOnPostgres(t *testing.T) []variant {
 	return everyVariant.variants()
 }
 
+var typedInGo = []selector{variant{golang, inTransaction}, variant{golang, call}, variant{golang, batch}}
+
+func (s scope) onMySQL() scope {
+	return s.except("Go's typed handlers need PostgreSQL", typedInGo...)
+}
+
+func (s scope) onSQLite() scope {
+	return s.onMySQL().except("only Go and Django have workers on SQLite", node, threads, asyncio)
+}
+
 // onEachDatabase runs a scenario for every variant, on PostgreSQL and MySQL. Below full size it runs the two samples,
 // and the extra variants on PostgreSQL.
 func onEachDatabase(t *testing.T, scenario func(*testing.T, variant, *database), extra ...variant) {
-	onPostgres := slices.Concat(chooseOnPostgres(t), extra)
-	onMySQL := everyVariant.except("Go's typed handlers need PostgreSQL",
-		variant{golang, inTransaction}, variant{golang, call}, variant{golang, batch}).variants()
+	p := placement{postgres: slices.Concat(chooseOnPostgres(t), extra), mysql: everyVariant.onMySQL().variants()}
 	if runsSample() {
-		onMySQL = mysqlSample
+		p.mysql = mysqlSample
 	}
-	chosen := slices.DeleteFunc(everyVariant.variants(), func(v variant) bool {
-		return !slices.Contains(onPostgres, v) && !slices.Contains(onMySQL, v)
-	})
+	p.run(t, scenario)
+}
+
+// eachAlsoOnMySQLAndSQLite is like each, and adds these databases. Below full size each of them gets one variant.
+func eachAlsoOnMySQLAndSQLite(t *testing.T, s scope, scenario func(*testing.T, variant, *database)) {
+	p := placement{postgres: choose(t, s), mysql: s.onMySQL().variants(), sqlite: s.onSQLite().variants()}
+	if runsSample() {
+		p.mysql, p.sqlite = sample(p.mysql, t.Name())[:1], sample(p.sqlite, t.Name())[:1]
+	}
+	p.run(t, scenario)
+}
+
+// placement has the variants to run on each database.
+type placement struct{ postgres, mysql, sqlite []variant }
+
+func (p placement) run(t *testing.T, scenario func(*testing.T, variant, *database)) {
+	anywhere := slices.Concat(p.postgres, p.mysql, p.sqlite)
+	chosen := slices.DeleteFunc(everyVariant.variants(), func(v variant) bool { return !slices.Contains(anywhere, v) })
 	runVariants(t, chosen, func(t *testing.T, v variant) {
-		if slices.Contains(onPostgres, v) {
+		if slices.Contains(p.postgres, v) {
 			t.Run("postgres", func(t *testing.T) { scenario(t, v, v.postgres(t)) })
 		}
-		if slices.Contains(onMySQL, v) {
+		if slices.Contains(p.mysql, v) {
 			mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
 				server := mysqltest.Server(t, f) // the shared one has too few connections
-				scenario(t, v, v.mysql(t, server.Database(t)))
+				scenario(t, v, v.mysql(t, server.Database(t)).loggingUnsent())
 			})
 		}
+		if slices.Contains(p.sqlite, v) {
+			t.Run("sqlite", func(t *testing.T) { scenario(t, v, v.sqlite(t).loggingUnsent()) })
+		}
 	})
+}
+
+// loggingUnsent makes a failed test show the unsent messages, as each database of PostgreSQL does.
+func (db *database) loggingUnsent() *database {
+	t := db.t
+	t.Cleanup(func() {
+		if t.Failed() {
+			command := exec.Command(binary(), "list", "--wide", "--state", "pending,retrying,blocked,failed", "--db", db.url)
+			output, err := command.CombinedOutput() // the test's context has ended
+			t.Logf("the unsent messages (error: %v):\n%s", err, output)
+		}
+	})
+	return db
 }
 
 // heldShards returns a query for the number of leases that have not expired.
@@ -68,6 +110,20 @@ func (db *database) list(filter ...string) []admin.Item {
 	var page admin.Page
 	check(db.t, json.Unmarshal([]byte(db.operate(append([]string{"list", "--json"}, filter...)...)), &page))
 	return page.Messages
+}
+
+// awaitStanding is like awaitState, but works on each database.
+func (db *database) awaitStanding(handler string, m outbox.Message, want outbox.State) (got admin.Standing) {
+	db.t.Helper()
+	eventually(db.t, fmt.Sprintf("message %s of %s is %s", m.Key, m.Topic, want), func() error {
+		found := db.list("--route", db.route(handler), m.ID.String())
+		if len(found) != 1 {
+			return fmt.Errorf("the command lists %+v", found)
+		}
+		got = found[0].Standing
+		return programs.Unless(got.State == want, "it is %+v", got)
+	})
+	return got
 }
 
 // awaitAllSent waits until no message is unsent or has failed.

@@ -19,6 +19,9 @@ func TestLeftCallHasItsResultRecorded(t *testing.T) {
 			handler{Name: "mail", Concurrency: 8, RetryMS: int(time.Hour.Milliseconds())},
 			handler{Name: "once", MaxAttempts: 1},
 		)
+		if v.kind != task {
+			d.Handlers = append(d.Handlers, leftGiveUpHandlers...)
+		}
 		cases := []struct {
 			handler, key string
 			result       step
@@ -36,11 +39,20 @@ func TestLeftCallHasItsResultRecorded(t *testing.T) {
 			calls[c.key] = startCall(db, old, c.handler, c.key, v.kind.doomedInsert(), waitFor("end"), c.result)
 			enqueueFollowers(db, calls[c.key])
 		}
+		var doomed []doomedMessage
+		if v.kind != task {
+			doomed = startLastAttempts(db, old)
+		}
 		successor := v.replace(db, old, d)
 		old.open("end")
 		old.expectCleanExit()
 		serveEachShard(db, "mail", "short")
 
+		for _, m := range doomed {
+			successor.part(db, m.Key+" is given up", func(_ *testing.T, db *database, successor *worker) {
+				m.awaitGivenUp(db, successor, old)
+			})
+		}
 		for _, c := range cases {
 			successor.part(db, c.key, func(t *testing.T, db *database, successor *worker) {
 				m := calls[c.key]

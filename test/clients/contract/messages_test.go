@@ -118,12 +118,7 @@ func testPoisonMessageIsIsolated(t *testing.T, db *database, w *worker) {
 	for _, key := range []string{declined.Key, aborting.Key} {
 		db.expectNumbers("poisoned", key, "0 2")
 		w.expectBatched("poisoned", key, 1)
-		var alone []int
-		for _, r := range w.receiptsOf("poisoned", key, 1) {
-			if r.Among == 1 {
-				alone = append(alone, r.Attempt)
-			}
-		}
+		alone := w.attemptsAlone("poisoned", key, 1)
 		if want := []int{1, 2, 3}; !slices.Equal(alone, want) {
 			t.Errorf("the message %s ran alone in the attempts %v, want %v", key, alone, want)
 		}

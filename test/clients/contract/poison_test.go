@@ -38,18 +38,22 @@ func TestMessageThatKillsTheProcessFailsAlone(t *testing.T) {
 	})
 }
 
-// restartUntilFailed gives each start of the worker the whole patience.
 func restartUntilFailed(db *database, w *worker, poison outbox.Message) {
+	restartUntil(db, w, poison, "failed")
+}
+
+// restartUntil gives each start of the worker the whole patience.
+func restartUntil(db *database, w *worker, poison outbox.Message, state string) {
 	// Two crashes start the trials, and each attempt is another. On a slow machine, a lease can pass
 	// before the message is reached, which resets the count.
 	const mostCrashes = 20
 	t := db.t
 	for crashes := range mostCrashes {
-		eventually(t, "the worker crashes, or the poison message fails", func() error {
+		eventually(t, "the worker crashes, or the poison message is "+state, func() error {
 			if w.hasExited() {
 				return nil
 			}
-			return db.hasState(poison, "failed")
+			return db.hasState(poison, state)
 		})
 		if !w.hasExited() {
 			t.Logf("%d crashes", crashes)

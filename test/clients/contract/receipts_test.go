@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+
+	"github.com/postrider/postrider/outbox"
 )
 
 // receipt is what a handler sees of a message. Before a handler takes any step, its worker prints
@@ -24,6 +26,13 @@ type receipt struct {
 	LastAttempt bool   `json:"last_attempt"`
 	EnqueuedMS  int64  `json:"enqueued_ms"` // since 1970
 	Among       int    `json:"among"`       // how many messages the function got
+
+	Failure failure `json:"failure"` // zero, except in a give-up function
+}
+
+type failure struct {
+	State outbox.State `json:"state"`
+	Error string       `json:"error"`
 }
 
 // receipts returns those of a handler, in their order.
@@ -43,6 +52,17 @@ func (w *worker) receipts(handler string) (found []receipt) {
 func (w *worker) receiptsOf(handler, key string, n int) []receipt {
 	w.t.Helper()
 	return slices.DeleteFunc(w.receipts(handler), func(r receipt) bool { return r.Key != key || r.N != n })
+}
+
+// attemptsAlone returns the attempts in which the handler got that message, and no other.
+func (w *worker) attemptsAlone(handler, key string, n int) (attempts []int) {
+	w.t.Helper()
+	for _, r := range w.receiptsOf(handler, key, n) {
+		if r.Among == 1 {
+			attempts = append(attempts, r.Attempt)
+		}
+	}
+	return attempts
 }
 
 // expectBatched checks that a message has been in a batch with others. Otherwise a scenario says

@@ -5,6 +5,7 @@ package contract
 import (
 	"cmp"
 	"flag"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/mysqlstore"
+	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // variant is a kind of handler in a language.
@@ -39,6 +41,16 @@ func (v variant) mysql(t *testing.T, login *mysql.Config) *database {
 		DB: mysqltest.Open(t, login), t: t, url: mysqltest.URL(login), prefix: "postrider_", inserter: mysqlstore.SQL{},
 	})
 	db.migrate()
+	return db
+}
+
+// sqlite returns a migrated database in a new file.
+func (v variant) sqlite(t *testing.T) *database {
+	path := filepath.Join(t.TempDir(), "shop.db")
+	store := must(sqlitestore.Open(t.Context(), path, sqlitestore.Options{Shards: shards}))
+	t.Cleanup(func() { _ = store.Close() })
+	db := v.use(&database{DB: store.DB(), t: t, url: "sqlite:" + path, prefix: "postrider_", inserter: sqlitestore.SQL{}})
+	db.execute(strings.Replace(createEffects, "SERIAL", "INTEGER PRIMARY KEY", 1))
 	return db
 }
 
@@ -94,6 +106,8 @@ var (
 	withoutTransaction = everyVariant.except("it has a transaction", untyped, inTransaction, batch)
 	inBatches          = everyVariant.except("it gets one message at a time", untyped, inTransaction, call, task)
 	withChildProcess   = everyVariant.except("its relay runs in the application's process", golang)
+	withEventTypes     = everyVariant.except("it has no event types", untyped, task)
+	withGiveUp         = everyVariant.except("it cannot have a give-up function", task)
 )
 
 func (s scope) except(reason string, leftOut ...selector) scope {

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar, copy_context
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import cache, partial
 from typing import Any
@@ -40,6 +40,7 @@ class Step:
 class Payload:
     n: int
     steps: list[Step]
+    give_up: list[Step] = field(default_factory=list)
 
 
 def say(*words: object) -> None:
@@ -92,12 +93,21 @@ def function_of(h: dict[str, Any], handle: Callable[..., Any]) -> Callable[..., 
     return async_function if inspect.iscoroutinefunction(handle) else function
 
 
+def give_up_of(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, Any]:
+    """Return the option for a give-up function, if the handler has one. That takes one message, also for a batch."""
+    if not h["give_up"]:
+        return {}
+    kind = "handle" if h["kind"] == "batch" else h["kind"]
+    return {"give_up": function_of(h | {"name": f"give up {h['name']}", "kind": kind}, handle)}
+
+
 def untyped_handler(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, Any]:
     delay = timedelta(milliseconds=h["retry_ms"])
     return {
         "name": h["name"],
         "topics": [h["topic"]],
         "handler": function_of(h, handle),
+        **give_up_of(h, handle),
         "concurrency": h["concurrency"],
         **({"timeout": timedelta(milliseconds=h["timeout_ms"])} if h["timeout_ms"] else {}),
         "route": {
@@ -121,7 +131,7 @@ def typed_handler(h: dict[str, Any], handle: Callable[..., Any]) -> Any:
         "call": event.handle_without_tx,
         "batch": partial(event.handle_batch, batch_size=h["batch_size"]),
     }
-    declare = decorators[h["kind"]](h["name"], **settings_of(h))
+    declare = decorators[h["kind"]](h["name"], **settings_of(h), **give_up_of(h, handle))
     return declare(function_of(h, handle))
 
 
@@ -133,6 +143,8 @@ def settings_of(h: dict[str, Any]) -> dict[str, Any]:
         settings["timeout"] = h["timeout_ms"] / 1000
     if h["continue"]:
         settings["route"] = {"continue": h["continue"]}
+    if h["ignore"]:
+        settings["ignore"] = h["ignore"]
     return {"retry_initial": delay, "retry_max": delay, **settings}
 
 
@@ -143,7 +155,13 @@ def payload_of(message: postrider.Received) -> Payload:
 
 
 def decode(untyped: dict[str, Any]) -> Payload:
-    return Payload(untyped["n"], [Step(**step) for step in untyped["steps"] or []])
+    own, give_up = ([Step(**step) for step in untyped.get(name) or []] for name in ("steps", "give_up"))
+    return Payload(untyped["n"], own, give_up)
+
+
+def failure_of(message: postrider.Received) -> dict[str, str] | None:
+    failure = getattr(message, "failure", None)  # a task has none, nor has a message of the latest release
+    return asdict(failure) if failure else None
 
 
 def report_receipts(h: dict[str, Any], messages: list[postrider.Received]) -> None:
@@ -163,6 +181,7 @@ def report_receipts(h: dict[str, Any], messages: list[postrider.Received]) -> No
             "last_attempt": message.last_attempt,
             "enqueued_ms": (message.enqueued_at - datetime.fromtimestamp(0, UTC)) // timedelta(milliseconds=1),
             "among": len(messages),
+            "failure": failure_of(message),
         }
         say("received", json.dumps(receipt))
 
@@ -197,6 +216,9 @@ def take_step(do: str, arg: str, message: postrider.Received) -> None:
     match do:
         case "fail":
             raise RuntimeError(arg)
+        case "closed":
+            if not is_open(arg):
+                raise RuntimeError(arg)
         case "reject":
             raise postrider.PermanentError(arg)
         case "postpone":
@@ -243,7 +265,8 @@ def report_context(message: postrider.Received, seen: str) -> None:
 def steps(name: str, message: postrider.Received) -> Iterator[list[tuple[str, str]]]:
     say("started", name, message.key)
     try:
-        yield [(step.do, step.arg) for step in payload_of(message).steps]
+        payload = payload_of(message)
+        yield [(step.do, step.arg) for step in (payload.give_up if failure_of(message) else payload.steps)]
     finally:
         say("ended", name, message.key)
 

@@ -27,7 +27,8 @@ async function waitFor(gate, signal) {
 
 async function takeSteps(name, tx, message) {
   const { signal } = message;
-  const { n, steps } = message.data;
+  const { n } = message.data;
+  const steps = message.failure ? message.data.give_up : message.data.steps;
   const actions = {
     insert: () => tx.query(insert, [name, message.key, n]),
     execute: (statement) => tx.query(statement),
@@ -43,6 +44,9 @@ async function takeSteps(name, tx, message) {
     commit: () => tx.query('COMMIT'),
     pool: () => pool.query('SELECT 1'),
     fail: (text) => Promise.reject(new Error(text)),
+    closed(gate) {
+      if (!isOpen(gate)) throw new Error(gate);
+    },
     reject: (text) => Promise.reject(new postrider.PermanentError(text)),
     postpone: () => Promise.reject(new postrider.Snooze(3600, 'not yet')),
     wait: (gate) => waitFor(gate, signal),
@@ -102,10 +106,22 @@ async function handle(h, tx, messages) {
       last_attempt: message.lastAttempt,
       enqueued_ms: message.enqueuedAt?.getTime(),
       among: messages.length,
+      failure: message.failure,
     };
     console.log('received', JSON.stringify(receipt));
   }
   for (const message of messages) await takeSteps(h.name, tx, message);
+}
+
+/** Returns the handler under the name that its give-up function reports. */
+const givingUp = (h) => ({ ...h, name: `give up ${h.name}` });
+
+function untypedFunction(h) {
+  return (tx, message, { signal, attempt, lastAttempt, enqueuedAt }) => {
+    const data = JSON.parse(Buffer.from(message.payload).toString());
+    const { failure } = message; // it is not enumerable
+    return handle(h, tx, [{ ...message, failure, data, signal, attempt, lastAttempt, enqueuedAt }]);
+  };
 }
 
 function untypedHandler(h) {
@@ -118,10 +134,8 @@ function untypedHandler(h) {
       continue: h.continue || undefined,
       retry: { max_attempts: h.max_attempts, initial: `${h.retry_ms}ms`, max: `${h.retry_ms}ms` },
     },
-    handler(tx, message, { signal, attempt, lastAttempt, enqueuedAt }) {
-      const data = JSON.parse(Buffer.from(message.payload).toString());
-      return handle(h, tx, [{ ...message, data, signal, attempt, lastAttempt, enqueuedAt }]);
-    },
+    handler: untypedFunction(h),
+    ...(h.give_up && { giveUp: untypedFunction(givingUp(h)) }),
   };
 }
 
@@ -136,6 +150,11 @@ function eventOf(h) {
   return topics.get(h.topic).find((event) => event.type === h.event);
 }
 
+/** Returns a function for one message. */
+function typedFunction(h) {
+  return h.kind === 'call' ? (message) => handle(h, pool, [message]) : (tx, message) => handle(h, tx, [message]);
+}
+
 function typedHandler(h) {
   const event = eventOf(h);
   const settings = {
@@ -144,9 +163,11 @@ function typedHandler(h) {
     maxAttempts: h.max_attempts,
     backoff: { initialSeconds: h.retry_ms / 1000, maxSeconds: h.retry_ms / 1000 },
     route: h.continue ? { continue: h.continue } : undefined,
+    ...(h.ignore && { ignore: h.ignore }),
+    ...(h.give_up && { giveUp: typedFunction(givingUp(h)) }),
   };
-  if (h.kind === 'handle') return event.handle(h.name, (tx, message) => handle(h, tx, [message]), settings);
-  if (h.kind === 'call') return event.handleWithoutTx(h.name, (message) => handle(h, pool, [message]), settings);
+  if (h.kind === 'handle') return event.handle(h.name, typedFunction(h), settings);
+  if (h.kind === 'call') return event.handleWithoutTx(h.name, typedFunction(h), settings);
   return event.handleBatch(h.name, (tx, messages) => handle(h, tx, messages), { ...settings, batchSize: h.batch_size });
 }
 

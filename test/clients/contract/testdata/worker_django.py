@@ -22,6 +22,8 @@ import postrider
 
 def database() -> dict[str, Any]:
     url = urlsplit(common.URL)
+    if url.scheme == "sqlite":
+        return {"ENGINE": "django.db.backends.sqlite3", "NAME": url.path, "OPTIONS": {"transaction_mode": "IMMEDIATE"}}
     pool = {} if DESCRIPTION["framework"] else {"pool": {"min_size": 0, "max_size": DESCRIPTION["pool"]}}
     return {
         "ENGINE": "django.db.backends." + ("mysql" if MYSQL else "postgresql"),

@@ -21,7 +21,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -51,6 +50,14 @@ type handler struct {
 	RetryMS     int `json:"retry_ms"`
 	Kind, Event string
 	BatchSize   int `json:"batch_size"`
+	Ignore      []string
+	GiveUp      bool `json:"give_up"`
+}
+
+// givingUp returns the handler under the name that its give-up function reports.
+func (h handler) givingUp() handler {
+	h.Name = "give up " + h.Name
+	return h
 }
 
 // service is what runs the handlers.
@@ -90,6 +97,10 @@ func newService() service {
 	if strings.HasPrefix(description.DatabaseURL, "mysql") {
 		go obeyCommands(nil)
 		return serviceOf(newMySQLRelay())
+	}
+	if path, found := strings.CutPrefix(description.DatabaseURL, "sqlite:"); found {
+		go obeyCommands(nil)
+		return serviceOf(newSQLiteRelay(path))
 	}
 	pool := openPool()
 	go obeyCommands(pool)
@@ -150,7 +161,7 @@ func newRelays(pool *pgxpool.Pool) (relays []*relay.Relay) {
 			groups = append(groups, nil)
 		}
 		last := len(groups) - 1
-		groups[last] = append(groups[last], newRoute(h, pgstore.Inbox{DB: pool}, untypedHandler[pgx.Tx](h.Name, pool)))
+		groups[last] = append(groups[last], newRoute(h, pgstore.Inbox{DB: pool}, pool, func(tx pgx.Tx) executor { return tx }))
 	}
 	for _, routes := range groups {
 		config := relay.Config{Routes: routes, Lease: milliseconds(description.LeaseMS), Drain: milliseconds(description.DrainMS)}
@@ -161,16 +172,19 @@ func newRelays(pool *pgxpool.Pool) (relays []*relay.Relay) {
 	return relays
 }
 
-func newRoute[Tx any](h handler, store inbox.Store[Tx], handle func(context.Context, Tx, outbox.Message) error) relay.Route {
+func newRoute[Tx any](h handler, store inbox.Store[Tx], pool *pgxpool.Pool, executorOf func(Tx) executor) relay.Route {
 	middleware := []inbox.Middleware{tracing.Process(tracing.Config{})}
 	if h.TimeoutMS > 0 {
 		middleware = append(middleware, inbox.Timeout(milliseconds(h.TimeoutMS)))
 	}
 	box := inbox.New(store, cmp.Or(h.Continue, h.Name), inbox.Options{})
+	if h.GiveUp {
+		box = box.GiveUp(untypedHandler(h.givingUp(), pool, executorOf))
+	}
 	return relay.Route{
 		Name:        h.Name,
 		Topics:      []string{h.Topic},
-		Publisher:   box.Publisher(handle, middleware...),
+		Publisher:   box.Publisher(untypedHandler(h, pool, executorOf), middleware...),
 		Continue:    h.Continue,
 		Concurrency: h.Concurrency,
 		Retry:       relay.RetryPolicy{MaxAttempts: h.MaxAttempts, Initial: milliseconds(h.RetryMS), Max: milliseconds(h.RetryMS)},

@@ -15,12 +15,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/outbox"
 )
 
 type payload struct {
-	N     int    `json:"n"`
-	Steps []step `json:"steps"`
+	N      int    `json:"n"`
+	Steps  []step `json:"steps"`
+	GiveUp []step `json:"give_up"`
 }
 
 type step struct {
@@ -33,12 +35,15 @@ type executor interface {
 	Exec(ctx context.Context, statement string, values ...any) (pgconn.CommandTag, error)
 }
 
-func untypedHandler[Tx executor](name string, pool *pgxpool.Pool) func(context.Context, Tx, outbox.Message) error {
+func untypedHandler[Tx any](h handler, pool *pgxpool.Pool, executorOf func(Tx) executor) func(context.Context, Tx, outbox.Message) error {
 	return func(ctx context.Context, tx Tx, m outbox.Message) error {
 		var p payload
 		check(json.Unmarshal(m.Payload, &p))
-		reportMessage(ctx, name, m, p)
-		return takeSteps(ctx, tx, pool, name, m.Key, p)
+		attempt := inbox.AttemptOf(ctx)
+		return h.handle(ctx, executorOf(tx), pool, received{
+			Data: p, ID: m.ID, Topic: m.Topic, Key: m.Key, Type: m.Type, Headers: m.Headers,
+			Attempt: attempt.Number, LastAttempt: attempt.Last, EnqueuedAt: attempt.EnqueuedAt, Failure: attempt.Failure,
+		})
 	}
 }
 
@@ -60,6 +65,10 @@ func takeSteps(ctx context.Context, tx executor, pool *pgxpool.Pool, name, key s
 			_, err = pool.Exec(ctx, "SELECT 1")
 		case "fail":
 			err = errors.New(step.Arg)
+		case "closed":
+			if !isOpen(step.Arg) {
+				err = errors.New(step.Arg)
+			}
 		case "reject":
 			err = outbox.Permanent(errors.New(step.Arg))
 		case "postpone":

@@ -13,7 +13,6 @@ import (
 
 	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/tracing"
 )
 
@@ -29,7 +28,15 @@ func newWorker(pool *pgxpool.Pool) service {
 		if topics[h.Topic] == nil {
 			topics[h.Topic] = declare(h.Topic)
 		}
-		handlers = append(handlers, h.typed(topics[h.Topic][h.Event], pool))
+		event := topics[h.Topic][h.Event]
+		declared := h.typed(event, pool)
+		if len(h.Ignore) > 0 {
+			declared = declared.Ignoring(h.Ignore...)
+		}
+		handlers = append(handlers, declared)
+		if h.GiveUp {
+			handlers = append(handlers, h.typedGiveUp(event, pool))
+		}
 	}
 	options := postrider.Options{
 		Lease:      milliseconds(description.LeaseMS),
@@ -98,22 +105,29 @@ func (h handler) typed(event *topic, pool *pgxpool.Pool) postrider.Handler {
 	}
 }
 
+func (h handler) typedGiveUp(event *topic, pool *pgxpool.Pool) postrider.Handler {
+	handle := h.givingUp().handle
+	switch {
+	case h.Kind == "call":
+		return event.GiveUpWithoutTx(h.Name, func(ctx context.Context, m received) error { return handle(ctx, pool, pool, m) })
+	case h.Kind == "handle" && description.SQL:
+		return event.GiveUpSQL(h.Name, func(ctx context.Context, tx *sql.Tx, m received) error { return handle(ctx, sqlExecutor{tx}, pool, m) })
+	default:
+		return event.GiveUp(h.Name, func(ctx context.Context, tx pgx.Tx, m received) error { return handle(ctx, tx, pool, m) })
+	}
+}
+
 func (h handler) handle(ctx context.Context, tx executor, pool *pgxpool.Pool, ms ...received) error {
 	h.report(ms...)
 	for _, m := range ms {
+		if m.Failure != nil {
+			m.Data.Steps = m.Data.GiveUp
+		}
 		if err := takeSteps(ctx, tx, pool, h.Name, m.Key, m.Data); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func reportMessage(ctx context.Context, name string, m outbox.Message, p payload) {
-	attempt := inbox.AttemptOf(ctx)
-	handler{Name: name}.report(received{
-		Data: p, ID: m.ID, Topic: m.Topic, Key: m.Key, Type: m.Type, Headers: m.Headers,
-		Attempt: attempt.Number, LastAttempt: attempt.Last, EnqueuedAt: attempt.EnqueuedAt,
-	})
 }
 
 func (h handler) report(ms ...received) {
@@ -134,6 +148,7 @@ func (h handler) report(ms ...received) {
 			"last_attempt": m.LastAttempt,
 			"enqueued_ms":  m.EnqueuedAt.UnixMilli(),
 			"among":        len(ms),
+			"failure":      m.Failure,
 		})
 		check(err)
 		fmt.Println("received", string(receipt))

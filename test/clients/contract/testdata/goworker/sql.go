@@ -10,12 +10,12 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
+	"github.com/postrider/postrider/store/sqlitestore"
 )
 
-// newMySQLRelay runs untyped handlers, the only kind that Go has on MySQL. Steps and commands cannot use the pool.
 func newMySQLRelay() *relay.Relay {
 	login := mysqlLogin()
 	db, err := sql.Open("mysql", login.FormatDSN())
@@ -23,13 +23,20 @@ func newMySQLRelay() *relay.Relay {
 	db.SetMaxOpenConns(int(description.Pool))
 	store, err := mysqlstore.Open(context.Background(), login)
 	check(err)
+	return newSQLRelay(store, mysqlstore.Inbox{DB: db})
+}
 
+func newSQLiteRelay(path string) *relay.Relay {
+	store, err := sqlitestore.Open(context.Background(), path, sqlitestore.Options{})
+	check(err)
+	return newSQLRelay(store, sqlitestore.Inbox{DB: store.DB()})
+}
+
+// newSQLRelay runs untyped handlers, the only kind that Go has on MySQL and SQLite. Steps and commands cannot use the pool.
+func newSQLRelay(store relay.Store, records inbox.Store[*sql.Tx]) *relay.Relay {
 	config := relay.Config{Store: store, Lease: milliseconds(description.LeaseMS), Drain: milliseconds(description.DrainMS)}
 	for _, h := range description.Handlers {
-		handle := func(ctx context.Context, tx *sql.Tx, m outbox.Message) error {
-			return untypedHandler[mysqlExecutor](h.Name, nil)(ctx, mysqlExecutor{tx}, m)
-		}
-		config.Routes = append(config.Routes, newRoute(h, mysqlstore.Inbox{DB: db}, handle))
+		config.Routes = append(config.Routes, newRoute(h, records, nil, func(tx *sql.Tx) executor { return positionalExecutor{tx} }))
 	}
 	r, err := relay.New(config)
 	check(err)
@@ -47,12 +54,12 @@ func mysqlLogin() *mysql.Config {
 	return login
 }
 
-// mysqlExecutor accepts PostgreSQL's placeholders, if they are in order.
-type mysqlExecutor struct{ tx *sql.Tx }
+// positionalExecutor accepts PostgreSQL's placeholders, if they are in order.
+type positionalExecutor struct{ tx *sql.Tx }
 
 var placeholder = regexp.MustCompile(`\$\d`)
 
-func (e mysqlExecutor) Exec(ctx context.Context, statement string, values ...any) (pgconn.CommandTag, error) {
+func (e positionalExecutor) Exec(ctx context.Context, statement string, values ...any) (pgconn.CommandTag, error) {
 	_, err := e.tx.ExecContext(ctx, placeholder.ReplaceAllString(statement, "?"), values...)
 	return pgconn.CommandTag{}, err
 }
