@@ -51,7 +51,7 @@ test('each failed call is reported with the tag that its handler has set, and no
     bookings.handle('plain', (_, { data }) => fail('plain', data), { ...last, giveUp: (_, { data }) => fail('plain', `${data} given up`) }),
     bookings.handle('commit', (tx, { data }) => tag('commit', data).then(() => tx.query('INSERT INTO seats VALUES ($1), ($1)', [data])), last),
     bookings.handle('timeout', (_, { data, signal }) => tag('timeout', data).then(() => sleep(600_000, null, { signal })), { ...last, timeoutSeconds: 0.2 }),
-    bookings.handleBatch('batch', (_, all) => fail('batch', all.map(({ data }) => data).join()), last),
+    bookings.handleBatch('batch', (_, all) => fail('batch', all.map(({ data }) => data).join()), { ...last, concurrency: 1 }),
     bookings.handleWithoutTx('call', ({ data }) => fail('call', data), last),
     bookings.handleWithoutTx('snooze', ({ data }) => {
       snoozed.add(data);
