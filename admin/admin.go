@@ -301,8 +301,8 @@ type Item struct {
 type Standing struct {
 	State outbox.State `json:"state"`
 	// Attempts is the number of attempts that the message has used. It is not kept for a sent message, and is
-	// 0 then. JSON leaves a 0 out.
-	Attempts int `json:"attempts,omitempty"`
+	// 0 then.
+	Attempts int `json:"attempts"`
 	// Error is the text of the last error.
 	Error string `json:"error,omitempty"`
 	// Class is the class of the last error, such as "permanent" or "retryable". It is empty if the

@@ -28,6 +28,8 @@ type Consumer struct {
 	InboxRetention time.Duration
 	// Topics are the patterns of the topics that the consumer subscribes to. The default is "**".
 	Topics []string
+	// Ignore are the event types that the consumer ignores, and therefore does not record.
+	Ignore []string
 	// Since is when the consumer started. It need not handle messages that were enqueued earlier.
 	Since time.Time
 }
@@ -93,6 +95,11 @@ func (l *loader) consumer(n *yaml.Node, setting string, rt *Route) Consumer {
 				c.Topics = append(c.Topics, topic)
 			})
 		}},
+		{key: "ignore", node: func(n *yaml.Node, setting string) {
+			f.sequence(n, setting, "a list such as [order.refunded]", func(n *yaml.Node, setting string) {
+				c.Ignore = append(c.Ignore, l.eventType(f.scalar(n, setting)))
+			})
+		}},
 		{key: "since", scalar: func(v value) { c.Since = l.moment(v) }},
 	})
 	if c.Topics == nil {
@@ -116,6 +123,18 @@ func (l *loader) consumer(n *yaml.Node, setting string, rt *Route) Consumer {
 		l.problems.add(f.at(n), setting, "has no inbox_retention, and that of its route is 0s", "write how long this inbox remembers a message, such as \"inbox_retention: 720h\", or keep")
 	}
 	return c
+}
+
+// eventType reads one type. An empty one stands for messages without a type.
+func (l *loader) eventType(v value) string {
+	if v.tag == "!!str" && v.exact == "" {
+		return ""
+	}
+	eventType := l.str(v, "", "an event type")
+	if strings.Contains(eventType, "*") {
+		l.bad(v, "cannot be a pattern", "list each type that the consumer has no function for")
+	}
+	return eventType
 }
 
 // inbox checks the URL of an inbox. kind is that of a Database, or empty. After a mistake the URL is empty.

@@ -48,6 +48,7 @@ func TestMistakesInConsumers(t *testing.T) {
 		"[{name: a, inbox: 'sqlite:a', inbox_schema: s}]":              "only for an inbox in PostgreSQL",
 		"[{name: a, inbox: 'sqlite:a', topics: ['a.#']}]":              "another system's pattern",
 		"[{name: a, inbox: 'sqlite:a', topics: [b.*]}]":                "not among the topics of the route",
+		"[{name: a, inbox: 'sqlite:a', ignore: ['*']}]":                "list each type",
 		"[{name: a, inbox: 'sqlite:a', since: 2h}]":                    "is not a time",
 		"[{name: a, inbox: 'sqlite:a'}]":                               "has no inbox_retention",
 	} {

@@ -557,7 +557,7 @@ components:
         why: {type: string}
     Item:
       type: object
-      required: [route, shard, seq, id, topic, key, type, created_at, state]
+      required: [route, shard, seq, id, topic, key, type, created_at, state, attempts]
       properties:
         dropped: {$ref: "#/components/schemas/Fate"}
         preview: {type: string, description: "A short part of the payload, on request. Missing if it is hidden"}
@@ -572,7 +572,7 @@ components:
         not_before: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         state: {$ref: "#/components/schemas/State"}
-        attempts: {type: integer, format: int64, description: "Missing if there were none, and for a sent message, whose attempts are not kept"}
+        attempts: {type: integer, format: int64, description: "The attempts on record. A sent message keeps none, so it has 0"}
         error: {type: string}
         class: {type: string}
         due_at: {type: string, format: date-time}
@@ -610,19 +610,20 @@ components:
     Timer:
       type: object
       description: "Present if no message has the id, but a timer does. It has no place and no routes"
-      required: [state, due_at]
+      required: [state, attempts, due_at]
       properties:
         state: {$ref: "#/components/schemas/State"}
+        attempts: {type: integer, format: int64, description: "Always 0"}
         due_at: {type: string, format: date-time}
         latest: {type: string, format: date-time, description: "Replacements cannot postpone it beyond this time"}
         error: {type: string, description: "Why it could not fire"}
     Standing:
       type: object
-      required: [route, state]
+      required: [route, state, attempts]
       properties:
         route: {type: string}
         state: {$ref: "#/components/schemas/State"}
-        attempts: {type: integer, format: int64, description: "Missing if there were none, and for a sent message, whose attempts are not kept"}
+        attempts: {type: integer, format: int64, description: "The attempts on record. A sent message keeps none, so it has 0"}
         error: {type: string}
         class: {type: string}
         due_at: {type: string, format: date-time}

@@ -196,6 +196,9 @@ consumers:
     default: all of the route
     values: a list of topics and patterns
     description: The topics that the consumer subscribes to.
+  - key: consumers.ignore
+    values: a list of event types
+    description: The types that the consumer [ignores](../guide/event-types.md#ignore-a-type). They are not expected in the inbox.
   - key: consumers.since
     values: a day in UTC, or a time such as 2026-11-30T16:00:00Z
     description: Messages enqueued earlier are not expected in the inbox.

@@ -71,7 +71,7 @@ routes:
     receipts: false          # store the broker's message id or offset
     delete_printed: false    # stdout: delete messages that no other route sends
     #consumers: [{name: billing, inbox: "sqlite:billing.db", since: 2026-11-30}]
-    #consumers: [{name: mail, inbox_file: url.txt, topics: [orders]}]
+    #consumers: [{name: mail, inbox_file: url.txt, topics: [orders], ignore: [order.refunded]}]
     #consumers: [{name: tax, inbox_file: url.txt, inbox_schema: tax, inbox_retention: 720h}]
     retry:
       #max_attempts: 10      # if unset, 401 and 403 count only after a day

@@ -53,7 +53,7 @@ Unsent messages, and those older than the inbox's retention, do not count as mis
 
 Ignored types have no inbox record, and are counted separately. A handler's running workers report them. For a consumer behind a broker, give them with --ignore.
 
-If the configuration file lists the consumer, it supplies the route, inbox, topics, start and retention.
+If the configuration file lists the consumer, it supplies the route, inbox, topics, ignored types, start and retention.
 
 Examples:
 
@@ -264,6 +264,7 @@ func (v *verifyCommand) applySettings(settings *config.Config, c *verify.Check) 
 	}
 	c.Remembers = cmp.Or(c.Remembers, named.InboxRetention)
 	c.Start = named.Since
+	c.Ignores = slices.Concat(c.Ignores, named.Ignore)
 	if v.Topic == nil {
 		c.Takes, err = relay.Matcher(named.Topics)
 	}

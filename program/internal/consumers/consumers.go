@@ -97,6 +97,8 @@ func (s *Set) Handling(ctx context.Context, route, name string, m *outbox.Messag
 		h.State, h.At = overview.Handled, at.UTC()
 	case !c.takes(m.Topic):
 		h.State, h.Why = overview.NotTaken, fmt.Sprintf("its topics are %q", c.Topics)
+	case slices.Contains(c.Ignore, m.Type):
+		h.State, h.Why = overview.NotTaken, fmt.Sprintf("it ignores the type %q", m.Type)
 	case m.CreatedAt.Before(c.Since):
 		h.State, h.Why = overview.NotTaken, "it began later, at "+c.Since.Format(time.RFC3339)
 	case err != nil:

@@ -100,17 +100,18 @@ func TestDelayIsTheAgeOfTheOldestLackingMessage(t *testing.T) {
 		oldest int64 // 0: none
 		scans  int
 	}{
-		"keeps up":           {world: world{has: upTo(last)}, scans: 1},
-		"a little behind":    {world: world{has: upTo(last - 3)}, oldest: last - 2, scans: 2},
-		"far behind":         {world: world{has: upTo(123_456)}, oldest: 123_457, scans: 35},
-		"never ran":          {world: world{has: upTo(0)}, oldest: 1, scans: 35},
-		"old ones deleted":   {world: world{has: upTo(0), deleted: 700_000}, oldest: 700_001, scans: 35},
-		"old ones erased":    {world: world{has: upTo(0), erased: 700_000}, oldest: 700_001, scans: 35},
-		"a stuck partition":  {world: world{has: func(n int64) bool { return n < 900_000 || n%8 != 0 }}, oldest: 900_000, scans: 35},
-		"takes one topic":    {world: world{has: func(n int64) bool { return n%10 == 0 }}, Consumer: config.Consumer{Topics: []string{"rare"}}, scans: 1},
-		"ignores a type":     {world: world{has: func(n int64) bool { return n%10 == 0 }, traffic: ignoresCommon}, scans: 1},
-		"began later":        {world: world{has: func(n int64) bool { return n >= last-5 }}, Consumer: config.Consumer{Since: now.Add(-5 * time.Second)}, scans: 1},
-		"may have forgotten": {world: world{has: upTo(0)}, Consumer: config.Consumer{InboxRetention: time.Hour}, oldest: last - 3599, scans: 35},
+		"keeps up":                  {world: world{has: upTo(last)}, scans: 1},
+		"a little behind":           {world: world{has: upTo(last - 3)}, oldest: last - 2, scans: 2},
+		"far behind":                {world: world{has: upTo(123_456)}, oldest: 123_457, scans: 35},
+		"never ran":                 {world: world{has: upTo(0)}, oldest: 1, scans: 35},
+		"old ones deleted":          {world: world{has: upTo(0), deleted: 700_000}, oldest: 700_001, scans: 35},
+		"old ones erased":           {world: world{has: upTo(0), erased: 700_000}, oldest: 700_001, scans: 35},
+		"a stuck partition":         {world: world{has: func(n int64) bool { return n < 900_000 || n%8 != 0 }}, oldest: 900_000, scans: 35},
+		"takes one topic":           {world: world{has: func(n int64) bool { return n%10 == 0 }}, Consumer: config.Consumer{Topics: []string{"rare"}}, scans: 1},
+		"ignores a type":            {world: world{has: func(n int64) bool { return n%10 == 0 }, traffic: ignoresCommon}, scans: 1},
+		"lists its type as ignored": {world: world{has: upTo(0)}, Consumer: config.Consumer{Ignore: []string{""}}, scans: 35},
+		"began later":               {world: world{has: func(n int64) bool { return n >= last-5 }}, Consumer: config.Consumer{Since: now.Add(-5 * time.Second)}, scans: 1},
+		"may have forgotten":        {world: world{has: upTo(0)}, Consumer: config.Consumer{InboxRetention: time.Hour}, oldest: last - 3599, scans: 35},
 	} {
 		w := c.watch(c.Consumer)
 		got, err := w.measure(w.all[0])
@@ -154,6 +155,7 @@ func TestHandlingOfOneMessage(t *testing.T) {
 			"handled by billing":                              {world{has: upTo(last)}, config.Consumer{Topics: []string{"other"}}},
 			"not handled by billing yet":                      {world{has: upTo(0)}, config.Consumer{}},
 			`not meant for billing: its topics are ["other"]`: {world{has: upTo(0)}, config.Consumer{Topics: []string{"other"}}},
+			`not meant for billing: it ignores the type ""`:   {world{has: upTo(0)}, config.Consumer{Ignore: []string{""}}},
 			"unknown whether billing has handled it: refused": {world{err: errors.New("refused")}, config.Consumer{}},
 
 			"not meant for billing: it began later, at 2000-01-01T00:00:00Z": {world{has: upTo(0)}, config.Consumer{Since: now}},

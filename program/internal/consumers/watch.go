@@ -195,7 +195,8 @@ func (s *search) take(ctx context.Context, shard int, end int64) (sample, error)
 		return got, err
 	}
 	items := slices.DeleteFunc(w.Items, func(m admin.Item) bool {
-		return !s.takes(m.Topic) || s.handler.Ignoring(m.Topic, m.Type) != adminview.NotIgnored
+		mayBeIgnored := slices.Contains(s.Ignore, m.Type) || s.handler.Ignoring(m.Topic, m.Type) != adminview.NotIgnored
+		return !s.takes(m.Topic) || mayBeIgnored
 	})
 	if got.empty = len(items) == 0; len(items) > sampleSize {
 		items = items[len(items)-sampleSize:]

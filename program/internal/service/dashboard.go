@@ -161,7 +161,7 @@ func newDashboard(ctx context.Context, c *config.Config, db database.Database, d
 	}
 	d, err := dashboard.New(dashboard.Config{
 		Store: store, Name: databases.OutboxName(c), ReadOnly: s.ReadOnly, HidePayloads: s.HidePayloads, MaxAge: s.MaxAge,
-		Status: databases.StatusOptions(c), Connections: connections, Access: accessOf(&s), Consumers: delays,
+		Status: databases.StatusOptions(c), Connections: connections, Access: accessOf(&s), Consumers: delays, Inbox: db,
 		Doctor:  checker(c, inRelay),
 		Steps:   func(f admin.Finding) []string { return display.Next(c, f) },
 		Explain: func(err error) string { return explainInDashboard(c, err) },

@@ -85,9 +85,7 @@ func TestIgnoredMessagesAreMissingOnlyOnceTheyHaveAFunction(t *testing.T) {
 	s.prints("show "+order.String(), "billing sent - - -", "the handler's inbox recorded it at 2")
 	s.prints("show "+refund.String(), "the handler ignores its type")
 	s.prints("list", "order.refunded - "+refund.String())
-	if text := s.prints("show --json "+refund.String(), `"ignored"`); strings.Contains(text, "attempts") {
-		t.Errorf("the attempts are not known: %s", text)
-	}
+	s.prints("show --json "+refund.String(), `"ignored"`)
 
 	stop()
 	s.prints("verify", "the inbox lacks 1 message, which may be ignored or lost: no running worker")
