@@ -84,7 +84,7 @@ routes:
     dataref: true
     source_uri: /shop
     large_payloads: {to: s3://shop/large, above: 1MiB, keep: keep}
-    consumers: [{name: billing, inbox: "postgres://h/billing", inbox_schema: events, inbox_retention: 720h, topics: [orders], ignore: [refunded, ""], since: "2026-11-30T16:00:00Z"}]
+    consumers: [{name: billing, inbox: "postgres://h/billing", inbox_schema: events, inbox_retention: 720h, topics: [orders], ignore: [refunded], since: "2026-11-30T16:00:00Z"}]
     on_failure: hold
     inbox_retention: 168h
     rate: 12.5
@@ -126,7 +126,7 @@ func TestEverySettingOfTheFile(t *testing.T) {
 			Concurrency: 8, PublishTimeout: 3 * time.Second, Format: "cloudevents", ContentMode: "structured", SourceURI: "/shop", JSONData: true, DataRef: true,
 			Consumers: []Consumer{{
 				Name: "billing", Inbox: NewSecret("postgres://h/billing"), InboxSchema: "events", InboxRetention: 720 * time.Hour,
-				Topics: []string{"orders"}, Ignore: []string{"refunded", ""}, Since: time.Date(2026, 11, 30, 16, 0, 0, 0, time.UTC),
+				Topics: []string{"orders"}, Ignore: []string{"refunded"}, Since: time.Date(2026, 11, 30, 16, 0, 0, 0, time.UTC),
 			}},
 			LargePayloads: LargePayloads{To: "s3://shop/large", Above: 1 << 20, Keep: relay.Keep}, At: "postrider.yaml:38:5",
 		}},

@@ -18,13 +18,13 @@ func loadConsumers(list, retention string) (*Config, error) {
 }
 
 func TestConsumersOfARoute(t *testing.T) {
-	c, err := loadConsumers(`[{name: billing, inbox: "${URL}", inbox_schema: events}, {name: mail, inbox_file: url.txt, inbox_retention: keep, topics: [a.*], since: 2026-11-30}]`, "720h")
+	c, err := loadConsumers(`[{name: billing, inbox: "${URL}", inbox_schema: events}, {name: mail, inbox_file: url.txt, inbox_retention: keep, topics: [a.*], ignore: [b, ""], since: 2026-11-30}]`, "720h")
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := []Consumer{
 		{Name: "billing", Inbox: NewSecret("postgres://me:s3cret@h/billing"), InboxSchema: "events", InboxRetention: 720 * time.Hour, Topics: []string{"**"}},
-		{Name: "mail", Inbox: NewSecret("rediss://:s3cret@h/0"), InboxFile: "url.txt", InboxRetention: relay.Keep, Topics: []string{"a.*"}, Since: time.Date(2026, 11, 30, 0, 0, 0, 0, time.UTC)},
+		{Name: "mail", Inbox: NewSecret("rediss://:s3cret@h/0"), InboxFile: "url.txt", InboxRetention: relay.Keep, Topics: []string{"a.*"}, Ignore: []string{"b", ""}, Since: time.Date(2026, 11, 30, 0, 0, 0, 0, time.UTC)},
 	}
 	if got := c.Routes[0].Consumers; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -103,6 +103,13 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 				topics = append(topics, plain(topic))
 			}
 			keys := map[string]any{"name": plain(c.Name), "inbox": plain(c.Inbox.Reveal()), "topics": topics, "since": c.Since.Format(time.RFC3339Nano)}
+			var ignore []string
+			for _, eventType := range c.Ignore {
+				ignore = append(ignore, plain(eventType))
+			}
+			if ignore != nil {
+				keys["ignore"] = ignore
+			}
 			if c.InboxSchema != "" {
 				keys["inbox_schema"] = plain(c.InboxSchema)
 			}
