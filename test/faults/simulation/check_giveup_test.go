@@ -156,6 +156,14 @@ func (c *checker) givenUpCounts(route int) {
 	}
 }
 
+// listsFailureWithoutFunction reports whether the route lists a message that has failed for want of a function.
+func (c *checker) listsFailureWithoutFunction(name string) bool {
+	return slices.ContainsFunc(c.past.messages, func(m *message) bool {
+		s := c.seen.listed[listing{name, m.id}]
+		return s.State == outbox.StateFailed && strings.Contains(s.Error, contract.ErrNoFunction.Error())
+	})
+}
+
 // awaitsRollout reports whether an attempt has found no function, at a time at which that costs nothing.
 func (c *checker) awaitsRollout(m *message, a *attempt) bool {
 	return a.answer == noFunction && a.to < max(m.tx.from, m.notBefore)+contract.RolloutTime-clockGrain

@@ -137,7 +137,8 @@ func (c *checker) counts(route int, name string, counts map[outbox.State]int64) 
 // noFalseAlarms checks that only failed and unrouted messages are problems, and that each relay is ready.
 func (c *checker) noFalseAlarms() {
 	for _, f := range c.seen.status.Findings(0) {
-		if f.Bad && f.Kind != admin.KindFailed && f.Kind != admin.KindUnrouted {
+		isAboutFailed := f.Kind == admin.KindFailed || (f.Kind == admin.KindNoFunction && c.listsFailureWithoutFunction(f.Route))
+		if f.Bad && !isAboutFailed && f.Kind != admin.KindUnrouted {
 			c.report(violation{rule: ruleFalseAlarm, route: c.routeNamed(f.Route)}, "Status reports at %v: %s: %s: %s", c.seen.to, f.Route, f.Kind, f.Text)
 		}
 	}
