@@ -12,6 +12,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -194,11 +195,18 @@ func positionOf(d *relay.Delivery) time.Time {
 
 func delayed(m *outbox.Message) bool { return m.NotBefore.After(m.CreatedAt.Add(resolution)) }
 
+// hasExpiredWhenDue reports whether a message has expired after its time had come. It keeps its place, because a handler's
+// give-up function may get it. An erased message also expires, perhaps before its time.
+func hasExpiredWhenDue(d *relay.Delivery) bool {
+	m := &d.Message
+	return d.State == outbox.StateExpired && m.ContentType != stored.ErasedContentType && !m.Expires.Before(m.NotBefore)
+}
+
 // route decides whether a row is handed out as it is, is handed out to be parked, or is held.
 func (q *Queue) route(d *relay.Delivery) (held bool) {
 	due := d.Message.NotBefore
 	switch {
-	case d.State == outbox.StatePending && delayed(&d.Message):
+	case delayed(&d.Message) && (d.State == outbox.StatePending || hasExpiredWhenDue(d)):
 		held = q.cutoff.IsZero() || !due.After(q.cutoff)
 	case d.State == outbox.StateScheduled:
 		// A stream reports an older state than a poll. Among equal times, parked messages go first.
@@ -215,7 +223,9 @@ func (q *Queue) route(d *relay.Delivery) (held bool) {
 }
 
 func (q *Queue) hold(d relay.Delivery) {
-	d.State = outbox.StatePending
+	if d.State == outbox.StateScheduled {
+		d.State = outbox.StatePending
+	}
 	at := sort.Search(len(q.held), func(i int) bool { return q.held[i].Message.NotBefore.After(d.Message.NotBefore) })
 	q.held = slices.Insert(q.held, at, d)
 	if q.heldBytes += len(d.Message.Payload); len(q.held) > maxHeld || q.heldBytes > maxHeldBytes {

@@ -50,6 +50,11 @@ func giveUpPlans() []directed {
 			{6 * time.Second, erase{Key: "doomed-k1"}},
 			{7 * time.Second, act{Action: admin.Discard, Percent: 20}},
 		}}},
+		{name: "give-up-of-a-scheduled-message", plan: plan{Routes: givingUpHandler(receiver{}), Steps: []step{
+			{Do: shutdown{For: 15 * time.Second}},
+			{2 * time.Second, load{Name: "scheduled", Topics: onlyA, Count: 1, Scheduled: 100, Delay: 5 * time.Second, Expiring: 100, Lifetime: time.Second}},
+			{4 * time.Second, one},
+		}}},
 		{name: "give-up-after-timeouts", on: onMemory, plan: plan{Routes: givingUpHandler(receiver{}), Steps: []step{
 			{Do: outage{Load: "m", Answer: hang, For: 4 * time.Minute}},
 			{time.Second, one},
