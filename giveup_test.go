@@ -68,7 +68,7 @@ func TestEachKindGivesUp(t *testing.T) {
 		return withPgx("untyped")(ctx, tx, postrider.Received[Order]{Data: data, Failure: inbox.AttemptOf(ctx).Failure})
 	}
 	publisher := inbox.New(pgstore.Inbox{DB: f.pool}, "untyped", inbox.Options{}).GiveUp(untyped).Publisher(untyped)
-	w, stop := f.start(
+	w, _ := f.start(
 		Orders.GiveUp("pgx", withPgx("pgx")), Orders.Handle("pgx", withPgx("pgx")),
 		Orders.HandleSQL("sql", withSQL), Orders.GiveUpSQL("sql", withSQL),
 		Orders.HandleWithoutTx("call", withoutTx), Orders.GiveUpWithoutTx("call", withoutTx),
@@ -82,8 +82,9 @@ func TestEachKindGivesUp(t *testing.T) {
 			t.Errorf("%s counts %d messages as given up, want 2", route.Name, route.GivenUp)
 		}
 	}
-	stop()
-	f.awaitLog("were given up")
+	if n := strings.Count(f.log.String(), "a message was given up"); n != 10 || !strings.Contains(f.log.String(), late.ID.String()) {
+		t.Errorf("the log names %d messages that were given up, want all 10:\n%s", n, &f.log)
+	}
 }
 
 func TestAHandledMessageIsNotGivenUp(t *testing.T) {

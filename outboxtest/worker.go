@@ -102,7 +102,8 @@ func (w *Worker) Deliver() map[string][]outbox.Message {
 
 // DeliverWithRetries is like Deliver, but an error uses an attempt, and the clock moves to the next retry
 // until none is left. It returns the messages that have finally failed, without those that a give-up function
-// has ended. An unavailable handler still fails the test, because its messages would wait forever.
+// has ended. An unavailable handler still fails the test, because its messages would wait forever. So does a type
+// without a function.
 func (w *Worker) DeliverWithRetries() []Failure {
 	w.t.Helper()
 	r := report{sent: map[string][]outbox.Message{}, retries: true}

@@ -206,8 +206,12 @@ func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
 		return
 	}
 	class := outbox.ClassOf(err)
-	if !out.retries || class == outbox.ClassUnavailable {
-		t.Fatalf("outboxtest: the handler failed: %s\nmessage: %s", withStack(err), describe(p.Message))
+	if !out.retries || class == outbox.ClassUnavailable || errors.Is(err, contract.ErrNoFunction) {
+		var advice string
+		if !out.retries && r.mayGiveUp(p) {
+			advice = "\nto reach its give-up function, call DeliverWithRetries"
+		}
+		t.Fatalf("outboxtest: the handler failed: %s\nmessage: %s%s", withStack(err), describe(p.Message), advice)
 	}
 	p.attempts++
 	own := cmp.Or(errors.Unwrap(err), err) // without the route's name

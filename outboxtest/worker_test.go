@@ -174,9 +174,23 @@ func TestWorkerReportsWhatProductionWouldDo(t *testing.T) {
 		}
 	})
 	t.Run("a missing function fails with the line to add", func(t *testing.T) {
-		failures := outboxtest.NewWorker(t, pool, orders.HandleBatch("forgetful", count)).DeliverWithRetries()
-		if len(failures) != 1 || !strings.Contains(failures[0].Err.Error(), `add .Ignoring("order.refunded")`) {
-			t.Errorf("the failures are %v", failures)
+		wantFailure(t, `add .Ignoring("order.refunded")`, func(t testing.TB) {
+			outboxtest.NewWorker(t, pool, orders.HandleBatch("forgetful", count)).DeliverWithRetries()
+		})
+	})
+	t.Run("only retries reach a give-up function", func(t *testing.T) {
+		var errs []string
+		w := func(t testing.TB) *outboxtest.Worker {
+			return outboxtest.NewWorker(t, pool,
+				orders.HandleWithoutTx("charge", func(context.Context, postrider.Received[int]) error { return errors.New("declined") }).Ignoring("*"),
+				orders.GiveUpWithoutTx("charge", func(_ context.Context, m postrider.Received[int]) error {
+					errs = append(errs, m.Failure.Error)
+					return nil
+				}))
+		}
+		wantFailure(t, "call DeliverWithRetries", func(t testing.TB) { w(t).Deliver() })
+		if failures := w(t).DeliverWithRetries(); len(failures) > 0 || fmt.Sprint(errs) != "[declined declined]" {
+			t.Errorf("the failures are %v, and the give-up function got %q", failures, errs)
 		}
 	})
 	t.Run("a batch is never the last attempt", func(t *testing.T) {

@@ -82,8 +82,11 @@ func (w *worker) giveUp(it *item, err error) bool {
 // the result is that function's.
 func (c *call) publishAndGiveUp(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	w := c.queue.w
-	results := w.r.callPublisher(ctx, w.publisher, msgs)
-	if results[0].Err == nil || len(msgs) > 1 || w.r.hasGiveUp == nil {
+	if len(msgs) > 1 || w.r.hasGiveUp == nil {
+		return w.r.callPublisher(ctx, w.publisher, msgs)
+	}
+	results := w.callAndLog(ctx, msgs)
+	if results[0].Err == nil {
 		return results
 	}
 	attempts := c.beginGivingUp(ctx, results[0].Err)
@@ -92,7 +95,19 @@ func (c *call) publishAndGiveUp(ctx context.Context, msgs []outbox.Message) []ou
 	}
 	ctx = contract.WithAttempts(ctx, attempts)
 	ctx = contract.WithStartCheck(ctx, func() error { return nil }) // the call has started, and is cancelled if it must end
-	return w.r.callPublisher(ctx, w.publisher, msgs)
+	return w.callAndLog(ctx, msgs)
+}
+
+// callAndLog makes a call with one message, and logs if that is given up. Unlike other lines, these are not summarized,
+// because no store shows which messages they were.
+func (w *worker) callAndLog(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	results := w.r.callPublisher(ctx, w.publisher, msgs)
+	if failure := contract.AttemptOf(ctx, 0).Failure; results[0].Err == nil && failure != nil && failure.Reached() {
+		w.r.log.Warn("a message was given up; it counts as sent, and cannot be retried",
+			"id", msgs[0].ID, "topic", msgs[0].Topic, "state", string(failure.State), "error", failure.Error,
+			"fix", "nothing, unless the cause is an outage: the handler should report that as unavailable")
+	}
+	return results
 }
 
 // beginGivingUp spends the attempt that has ended with err, and returns that of the give-up function. It returns nil if
@@ -148,20 +163,10 @@ func (r *route) isFinal(d *Delivery, err error) bool {
 	return false
 }
 
-// noteGivenUp counts and logs a message whose call has succeeded, if its give-up function has run. Requires route.mu.
-func (r *route) noteGivenUp(it *item) {
-	if it.failure == nil || !it.failure.Reached() {
-		return
-	}
-	r.counters.givenUpAt.Store(new(time.Now()))
-	r.counters.givenUp.Add(1)
-	r.givenUp.add(1, &Outcome{Delivery: *it.delivery, Error: it.failure.Error})
-}
-
-func (r *route) newGivenUpLog() *summaryLog {
-	return &summaryLog{
-		log:  r.log,
-		text: "messages have failed or expired, and were given up; they count as sent, and cannot be retried",
-		fix:  "if the cause is an outage, let the handler report it as unavailable, which spends no attempts",
+// countGivenUp counts a message whose call has succeeded, if its give-up function has run. Requires route.mu.
+func (r *route) countGivenUp(it *item) {
+	if it.failure != nil && it.failure.Reached() {
+		r.counters.givenUpAt.Store(new(time.Now()))
+		r.counters.givenUp.Add(1)
 	}
 }

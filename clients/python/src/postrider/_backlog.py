@@ -12,6 +12,7 @@ from typing import Any, cast
 from uuid import UUID
 
 from . import _middleware, _outcome, _seconds
+from ._dispatch import NoFunctionError
 from ._handler import Handler, Kind
 from ._message import Failure, Received, encode_time
 from ._options import HANDLER_KEYS, Given, HandlerConfig, Options, common_schema, handler_configs
@@ -298,7 +299,11 @@ class Backlog:
             yield
         except Exception as error:
             result = _outcome.of_function(_outcome.unwrap(error))
+            if isinstance(error, NoFunctionError):
+                raise
             if not self.absorbs(result["outcome"]):
+                if self.failures is None and delivery.handler.dispatch.can_give_up(delivery.messages[0]):
+                    error.add_note("To let drain call the give-up function, pass it a list as failures=")
                 raise
             if len(progresses) == 1:
                 self.postpone(delivery, progresses[0], result, error)

@@ -17,6 +17,10 @@ IGNORE_OPTION = "the option ignore=[TYPE]"
 _OTHER_TYPES = "*"
 
 
+class NoFunctionError(ValueError):
+    """A handler neither takes nor ignores a message's type."""
+
+
 class Untyped:
     """The one function of a handler that is given as a mapping, and its give-up function."""
 
@@ -111,12 +115,12 @@ class Typed:
         return steps
 
 
-def _no_function(topic: str, type: str) -> ValueError:
+def _no_function(topic: str, type: str) -> NoFunctionError:
     """Return what the relay says in a worker, word for word."""
     quote = partial(json.dumps, ensure_ascii=False)
     what = f"topic {quote(topic)}, type {quote(type)}" if type else f"topic {quote(topic)} without a type"
     option = IGNORE_OPTION.replace("TYPE", quote(type))
-    return ValueError(f"the handler has no function for {what}: deploy one, or add {option}")
+    return NoFunctionError(f"the handler has no function for {what}: deploy one, or add {option}")
 
 
 def _event_of(message: Received) -> tuple[str, str]:

@@ -71,20 +71,21 @@ class Checks:
         self.assertEqual(self.drain(self.declare(self.note), self.declare(self.note, topic=refunds)), 1)
         self.assertEqual(self.seen, [2, ("handle", [False]), 1])
 
-    def test_a_missing_function_holds_its_key_and_is_never_given_up(self):
+    def test_a_missing_function_raises_also_with_failures_and_is_never_given_up(self):
         self.send(1, type="refund")
         self.send(2)
         handler = self.declare(self.note, give_up=self.note_failure, max_attempts=2)
-        self.assertEqual(self.drain(handler, failures=self.failures, middleware=[self.watch]), 0)
-        self.assertEqual(self.seen, [])
-        [error] = self.failures
-        self.assertIn('add the option ignore=["refund"]', str(error))
+        with self.assertRaisesRegex(ValueError, r'add the option ignore=\["refund"\]'):
+            self.drain(handler, failures=self.failures, middleware=[self.watch])
+        self.assertEqual((self.seen, self.failures), ([], []))
 
     def test_each_kind_is_given_up_once_and_only_with_failures(self):
         self.send(1)
         for kind in KINDS:
             handler = self.declare(lambda m: fail(), kind, give_up=self.note_failure, max_attempts=2)
-            self.assertRaises(Failure, self.drain, handler)
+            with self.assertRaises(Failure) as raised:
+                self.drain(handler)
+            self.assertIn("failures=", raised.exception.__notes__[0])
             self.assertEqual([self.drain(handler, failures=self.failures) for _ in range(2)], [1, 0])
         self.assertEqual((self.seen, self.failures), ([(3, True, "failed", "test_database.Failure")] * 3, []))
 
