@@ -51,7 +51,7 @@ type Options struct {
 }
 
 // BatchMiddleware runs around a batch, for example to report its errors. It must call next, which runs the handler and commits
-// its transaction, and must not change msgs. It can replace an error, but only next decides whether the batch has succeeded.
+// its transaction, and must not change msgs. Its error counts as the handler's, but returning nil does not hide that of next.
 // A panic of the handler arrives as an [*inbox.PanicError].
 type BatchMiddleware = func(ctx context.Context, msgs []outbox.Message, next func(context.Context) error) error
 

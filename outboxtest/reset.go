@@ -2,6 +2,7 @@ package outboxtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -37,6 +38,8 @@ type layout struct {
 	extra []string
 	// isMember and isLeased are the conditions for the rows of a running relay, in the tables member and cursor.
 	isMember, isLeased string
+	// isMigrated is true if the tables with our names are ours.
+	isMigrated string
 }
 
 // dataTables leaves out the message tables. The routes' positions go too, because they refer to the messages.
@@ -50,20 +53,29 @@ const (
 )
 
 func postgresLayout(query queryFunc, schema pgstore.Schema) layout {
-	return layout{query, schema.Table, []string{"gap", "mark"}, `expires > clock_timestamp()`, `lease_until > clock_timestamp()`}
+	// Before the migration that adds this function, the application could have its own table timer in the schema.
+	isMigrated := fmt.Sprintf(`to_regproc(convert_from(decode('%x', 'hex'), 'UTF8')) IS NOT NULL`, schema.Table("commit_install"))
+	return layout{query, schema.Table, []string{"gap", "mark"}, `expires > clock_timestamp()`, `lease_until > clock_timestamp()`, isMigrated}
 }
 
 func sqliteLayout(query queryFunc) layout {
-	return layout{query, prefixed, nil, unexpiredOnSQLite, unexpiredOnSQLite}
+	return layout{query, prefixed, nil, unexpiredOnSQLite, unexpiredOnSQLite, "TRUE"}
 }
 
 func mysqlLayout(query queryFunc) layout {
-	return layout{query, prefixed, []string{"outbox"}, unexpiredOnMySQL, unexpiredOnMySQL}
+	return layout{query, prefixed, []string{"outbox"}, unexpiredOnMySQL, unexpiredOnMySQL, "TRUE"}
 }
 
 func prefixed(table string) string { return "postrider_" + table }
 
 func (l layout) reset(ctx context.Context) error {
+	var isMigrated bool
+	if err := l.query(ctx, "SELECT "+l.isMigrated, func(r rows) error { return r.Scan(&isMigrated) }); err != nil {
+		return err
+	}
+	if !isMigrated {
+		return errors.New("nothing is deleted, because the schema lacks migrations: call your store's Migrate first")
+	}
 	shards, err := l.query.shards(ctx, l.name("meta"))
 	if err != nil {
 		return err

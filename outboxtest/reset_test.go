@@ -49,6 +49,7 @@ func TestResetSparesARunningWorker(t *testing.T) {
 	pool, err := pgxpool.New(t.Context(), pgtest.Database(t))
 	check(t, err)
 	defer pool.Close()
+	wantFailure(t, "lacks migrations", func(t testing.TB) { outboxtest.Reset(t, pool) })
 	check(t, postrider.Migrate(t.Context(), pool))
 	orders, handled := postrider.NewTopic[int]("orders"), make(chan struct{}, 1)
 	handler := orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[int]) error {

@@ -41,7 +41,6 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			d.withdraw(c, err)
 			return // the call has no other message
 		}
-		err = w.snoozeDuringRollout(it, err)
 		if outbox.SnoozeDelay(err) > 0 {
 			d.health.Answered()
 			w.snooze(it, err)

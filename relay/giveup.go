@@ -3,6 +3,8 @@ package relay
 import (
 	"context"
 	"errors"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
@@ -14,11 +16,10 @@ import (
 // that function. Both functions have the same inbox record, so only one of them commits, whatever the relay forgets.
 //
 // The function usually runs within the call of the last attempt. So a deploy treats the two as one call, and repeats
-// neither. A later delivery is for the function if the store shows that the message has expired or has no attempt left,
-// or if this lease has seen it fail. Only a permanent error can be forgotten, and the handler then runs again.
+// neither. If the message is parked before the function has succeeded, its stored error says so, and has the handler's.
 
-// errUnknown is for a last attempt whose error only an earlier lease has seen, if it had one.
-var errUnknown = errors.New("the message has used all its attempts, and a crash or a deploy has lost the last error")
+// errUnknown is for a last attempt that has recorded no result.
+var errUnknown = errors.New("its last attempt ended in a crash, or outlasted a stop")
 
 // givesUp reports whether the message has a give-up function. An erased message expires too, but has no content.
 func (r *route) givesUp(m *outbox.Message) bool {
@@ -39,27 +40,29 @@ func (w *worker) takeFailure(d *Delivery) *contract.Failure {
 	if !w.r.givesUp(&d.Message) {
 		return nil
 	}
-	noted := w.failures[d.Seq]
-	delete(w.failures, d.Seq)
 	isExpired := d.State == outbox.StateExpired
 	if isExpired {
 		d.State = outbox.StatePending
 	}
+	first, hasFailed := stored.CutGivingUp(d.Error)
 	switch {
-	case noted != nil && d.Attempts > 0: // otherwise an operator has retried it
-		return noted
+	case hasFailed && d.Attempts > 0: // otherwise an operator has retried it
+		return &contract.Failure{State: outbox.StateFailed, Error: first}
 	case isExpired:
 		return contract.NewExpiry()
-	case d.Attempts >= w.r.Retry.MaxAttempts:
+	case w.mayLackResult(d) && d.Attempts >= w.r.Retry.MaxAttempts:
 		return contract.NewFailure(errUnknown)
 	}
 	return nil
 }
 
-// keepFailure remembers the error of a message whose give-up function is still to come. Requires route.mu.
-func (w *worker) keepFailure(it *item, o *Outcome) {
-	if it.hasFailed() && o.comesAgain() {
-		w.failures[o.Delivery.Seq] = it.failure
+// keepFailure stores with an outcome that the message's give-up function is still to come. Requires route.mu.
+func (it *item) keepFailure(o *Outcome) {
+	switch {
+	case it.hasFailed() && o.comesAgain():
+		o.Error = stored.GivingUpAfter(it.failure.Error, o.Error)
+	case o.comesAgain() && strings.HasPrefix(o.Error, stored.GivingUp): // a handler's own words mean nothing
+		o.Error = strconv.Quote(o.Error)
 	}
 }
 

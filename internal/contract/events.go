@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
@@ -39,6 +38,8 @@ type Events struct {
 	Taken []Event `json:"taken"`
 	// Ignored are the events whose messages count as sent without a call and without an inbox record, unless they are taken.
 	Ignored []Event `json:"ignored"`
+	// IgnoreOption is how users ignore a type in the handler's language, with TYPE in place of the quoted type.
+	IgnoreOption string `json:"-"`
 }
 
 // Takes reports whether the handler has a function for the event.
@@ -54,15 +55,15 @@ func (e *Events) Ignores(event Event) bool {
 
 // Publish makes a handler's call: it passes the messages that are not ignored to handle, with their attempts in its
 // context. It makes no call if there are none, or if one has no function. All messages get the same result.
-func (e *Events) Publish(ctx context.Context, msgs []outbox.Message, ignoreOption string, handle func(context.Context, []outbox.Message) error) []outbox.Result {
-	ctx, taken, err := e.selectTaken(ctx, msgs, ignoreOption)
+func (e *Events) Publish(ctx context.Context, msgs []outbox.Message, handle func(context.Context, []outbox.Message) error) []outbox.Result {
+	ctx, taken, err := e.selectTaken(ctx, msgs)
 	if len(taken) > 0 {
 		err = handle(ctx, taken)
 	}
 	return slices.Repeat([]outbox.Result{{Err: err}}, len(msgs))
 }
 
-func (e *Events) selectTaken(ctx context.Context, msgs []outbox.Message, ignoreOption string) (context.Context, []outbox.Message, error) {
+func (e *Events) selectTaken(ctx context.Context, msgs []outbox.Message) (context.Context, []outbox.Message, error) {
 	if !slices.ContainsFunc(msgs, func(m outbox.Message) bool { return !e.Takes(Event{m.Topic, m.Type}) }) {
 		return ctx, msgs, nil
 	}
@@ -74,7 +75,7 @@ func (e *Events) selectTaken(ctx context.Context, msgs []outbox.Message, ignoreO
 			taken = append(taken, msgs[i])
 			attempts = append(attempts, AttemptOf(ctx, i))
 		case !e.Ignores(event):
-			return ctx, nil, NoFunction(event, ignoreOption)
+			return ctx, nil, e.NoFunction(event)
 		}
 	}
 	return WithAttempts(ctx, attempts), taken, nil
@@ -83,21 +84,12 @@ func (e *Events) selectTaken(ctx context.Context, msgs []outbox.Message, ignoreO
 // ErrNoFunction is part of the error for a message whose event is neither taken nor ignored.
 var ErrNoFunction = errors.New(stored.NoFunction)
 
-const (
-	// RolloutTime is how long after its due time a message with ErrNoFunction spends no attempts, because a worker with
-	// the function may still come. Django's tasks have the same values.
-	RolloutTime = time.Hour
-	// RolloutRetry is the pause between its deliveries during that time.
-	RolloutRetry = 10 * time.Second
-)
-
-// NoFunction returns the error for an event that is neither taken nor ignored. ignoreOption is how users ignore a type in
-// the handler's language, with TYPE in place of the quoted type.
-func NoFunction(event Event, ignoreOption string) error {
+// NoFunction returns the error for an event that is neither taken nor ignored.
+func (e *Events) NoFunction(event Event) error {
 	what := event.String()
 	if event.Type == "" {
 		what += " without a type"
 	}
-	option := strings.Replace(ignoreOption, "TYPE", strconv.Quote(event.Type), 1)
+	option := strings.Replace(e.IgnoreOption, "TYPE", strconv.Quote(event.Type), 1)
 	return outbox.Retryable(fmt.Errorf("%w %s: deploy one, or add %s", ErrNoFunction, what, option))
 }

@@ -58,7 +58,7 @@ func (h Handling) Text(stamp func(time.Time) string) string {
 	case h.IsHandler && h.State == Handled: // by the handler or by its give-up function
 		return "the handler's inbox recorded it at " + stamp(h.At)
 	case h.IsHandler && h.State == NotHandled:
-		return "the handler's inbox has no record of it. An earlier release may have ignored its type, and a replay reaches the handler"
+		return "the handler's inbox has no record of it. A worker may have ignored its type. A replay reaches the handler if that has a function for it"
 	case h.IsHandler:
 		return "unknown whether the handler got it: " + h.Why
 	case h.State == NotHandled:

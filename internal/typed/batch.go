@@ -87,7 +87,7 @@ func aroundBatch(middleware BatchMiddleware) inbox.Middleware {
 				result = inbox.Recover(next)(ctx, first)
 				return result
 			})
-			if err == nil || result == nil || contract.IsIncomplete(result) {
+			if err == nil || contract.IsIncomplete(result) {
 				return result
 			}
 			return err

@@ -28,7 +28,10 @@ type group struct {
 }
 
 func newGroup(d Definition) *group {
-	return &group{name: d.Name, kind: d.Kind, funcs: map[contract.Event]Func{}, giveUps: map[contract.Event]Func{}}
+	return &group{
+		name: d.Name, kind: d.Kind, funcs: map[contract.Event]Func{}, giveUps: map[contract.Event]Func{},
+		events: contract.Events{IgnoreOption: ".Ignoring(TYPE) to the handler"},
+	}
 }
 
 // add merges a definition into the group. Give-up functions must come last.

@@ -93,9 +93,6 @@ func (h handler) consumerMiddleware(inner ...inbox.Middleware) []inbox.Middlewar
 	return append([]inbox.Middleware{h.onlyTaken}, h.middleware(inner...)...)
 }
 
-// ignoreOption is for contract.NoFunction.
-const ignoreOption = ".Ignoring(TYPE) to the handler"
-
 // onlyTaken keeps other messages from the inbox. So a replay reaches a function that is added later.
 func (h handler) onlyTaken(next inbox.Handler) inbox.Handler {
 	return func(ctx context.Context, m outbox.Message) error {
@@ -107,7 +104,7 @@ func (h handler) onlyTaken(next inbox.Handler) inbox.Handler {
 		case !slices.Contains(h.topics, event.Topic):
 			return fmt.Errorf("handler %q has no function for topic %q: add one, or keep that topic out of its queue", h.name, event.Topic)
 		default:
-			return contract.NoFunction(event, ignoreOption)
+			return h.events.NoFunction(event)
 		}
 	}
 }
@@ -151,7 +148,7 @@ func (h handler) dispatch(ctx context.Context, tx any, deliveries []Delivery) er
 			function = h.giveUps[event]
 		}
 		if function == nil { // a middleware has changed the message
-			return contract.NoFunction(event, ignoreOption)
+			return h.events.NoFunction(event)
 		}
 		if err := function(ctx, tx, deliveries[:n]); err != nil {
 			return err
@@ -193,7 +190,7 @@ func (h handler) describe(p outbox.Publisher) *described {
 }
 
 func (d *described) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
-	return d.inbox.Events.Publish(ctx, msgs, ignoreOption, d.publish)
+	return d.inbox.Events.Publish(ctx, msgs, d.publish)
 }
 
 func (d *described) Unwrap() outbox.Publisher { return d.inner }

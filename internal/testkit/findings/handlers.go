@@ -9,7 +9,7 @@ import (
 )
 
 func handlerExamples() []Example {
-	noFunction := contract.NoFunction(contract.Event{Topic: "orders", Type: "order.refunded"}, "the option ignore=[TYPE]").Error()
+	noFunction := (&contract.Events{IgnoreOption: "the option ignore=[TYPE]"}).NoFunction(contract.Event{Topic: "orders", Type: "order.refunded"}).Error()
 	waits := func(age time.Duration) change {
 		return counted(admin.StateCount{State: outbox.StateRetrying, Count: 4, Snoozed: 4, Oldest: ago(age), LastError: "snoozed for 10s: " + noFunction})
 	}

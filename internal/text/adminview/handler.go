@@ -48,51 +48,19 @@ func HandlerOf(s *admin.Status, route string) (h Handler) {
 // Exists reports whether the route has a handler.
 func (h Handler) Exists() bool { return h.inboxes != nil }
 
-// Ignoring says whether a handler ignores a type of messages, which then get no inbox record.
-type Ignoring int
-
-const (
-	NotIgnored   Ignoring = iota // no running worker ignores it
-	Ignored                      // every running worker does
-	MaybeIgnored                 // the workers differ, none runs, or one has not reported
-)
-
-// Ignoring says what the running workers do with a type. Earlier ones may have differed.
-func (h Handler) Ignoring(topic, eventType string) Ignoring {
-	ignoring := 0
-	for _, events := range h.events {
-		if events.Ignores(contract.Event{Topic: topic, Type: eventType}) {
-			ignoring++
-		}
-	}
-	switch {
-	case h.unsure, ignoring > 0 && ignoring < len(h.events):
-		return MaybeIgnored
-	case ignoring > 0:
-		return Ignored
-	}
-	return NotIgnored
+// Ignores reports whether all running workers ignore a type, whose messages then get no inbox record. It is false if that
+// is not known. Earlier workers may have differed.
+func (h Handler) Ignores(topic, eventType string) bool {
+	event := contract.Event{Topic: topic, Type: eventType}
+	wants := func(events *contract.Events) bool { return !events.Ignores(event) }
+	return h.Exists() && !h.unsure && !slices.ContainsFunc(h.events, wants)
 }
 
-// WhyMaybeIgnored explains MaybeIgnored.
-func (h Handler) WhyMaybeIgnored() string {
-	switch {
-	case h.events == nil:
-		return "no running worker reports which types the handler ignores"
-	case h.unsure:
-		return "a running worker has not reported which types the handler ignores"
-	}
-	return "the running workers differ in the types that they ignore"
-}
-
-// Excuse corrects what a consumer's inbox says about a sent message that it lacks, if the handler may ignore its type.
+// Excuse corrects what a consumer's inbox says about a sent message that it lacks, if the handler ignores its type.
 func (h Handler) Excuse(about overview.Handling, m *outbox.Message) overview.Handling {
-	switch ignoring := h.Ignoring(m.Topic, m.Type); {
-	case about.State == overview.Handled, about.State == overview.NotTaken:
-	case ignoring == Ignored:
+	isLacking := about.State != overview.Handled && about.State != overview.NotTaken
+	if isLacking && h.Ignores(m.Topic, m.Type) {
 		about.State, about.Why = overview.Ignored, ""
-	case ignoring == MaybeIgnored && about.State == overview.NotHandled:
-		about.State, about.Why = overview.Unknown, "the inbox has no record of it, and "+h.WhyMaybeIgnored()
 	}
 	return about
 }

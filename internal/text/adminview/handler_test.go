@@ -37,17 +37,17 @@ func handlerWith(to string, workers ...admin.Traffic) Handler {
 func TestATypeIsIgnoredOnlyIfEveryWorkerSaysSo(t *testing.T) {
 	for name, c := range map[string]struct {
 		Handler
-		want Ignoring
+		want bool
 	}{
-		"all ignore":          {handlerWith("handler:mail", ignoresRefund, ignoresRefund), Ignored},
-		"its own destination": {handlerWith("the mailer", ignoresRefund), Ignored},
-		"none ignores":        {handlerWith("handler:mail", takesAll), NotIgnored},
-		"a rollout":           {handlerWith("handler:mail", ignoresRefund, takesAll), MaybeIgnored},
-		"one has no report":   {handlerWith("handler:mail", ignoresRefund, silent), MaybeIgnored},
-		"no worker":           {handlerWith("handler:mail"), MaybeIgnored},
-		"a broker":            {handlerWith("kafka://broker/orders"), NotIgnored},
+		"all ignore":          {handlerWith("handler:mail", ignoresRefund, ignoresRefund), true},
+		"its own destination": {handlerWith("the mailer", ignoresRefund), true},
+		"none ignores":        {handlerWith("handler:mail", takesAll), false},
+		"a rollout":           {handlerWith("handler:mail", ignoresRefund, takesAll), false},
+		"one has no report":   {handlerWith("handler:mail", ignoresRefund, silent), false},
+		"no worker":           {handlerWith("handler:mail"), false},
+		"a broker":            {handlerWith("kafka://broker/orders"), false},
 	} {
-		if got := c.Ignoring(refund.Topic, refund.Type); got != c.want {
+		if got := c.Ignores(refund.Topic, refund.Type); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
@@ -81,8 +81,8 @@ func TestWhatIsKnownAboutAHandlersMessage(t *testing.T) {
 		{takes, records{"post": m.ID}, admin.Layout{Inboxes: map[string][]string{"mail": {"post"}}}, overview.Handled, "recorded it"},
 		{ignores, others, admin.Layout{}, overview.Ignored, "ignores its type"},
 		{ignores, records(nil), admin.Layout{}, overview.Ignored, "ignores its type"},
-		{takes, others, admin.Layout{}, overview.NotHandled, "a replay reaches"},
-		{handlerWith("handler:mail"), others, admin.Layout{}, overview.Unknown, "no running worker"},
+		{takes, others, admin.Layout{}, overview.NotHandled, "A replay reaches"},
+		{handlerWith("handler:mail"), others, admin.Layout{}, overview.NotHandled, "may have ignored"},
 		{takes, others, admin.Layout{Now: now, InboxRetention: map[string]time.Duration{"mail": time.Hour}}, overview.Unknown, "may have forgotten"},
 		{takes, records{}, admin.Layout{}, overview.Unknown, "elsewhere"},
 		{takes, records(nil), admin.Layout{}, overview.Unknown, "permission denied"},

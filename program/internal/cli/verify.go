@@ -34,7 +34,7 @@ type verifyCommand struct {
 	InboxRetention string        `placeholder:"DURATION" help:"How long the inbox keeps its records, such as 30d, or keep (default: the route's inbox_retention)."`
 	InboxTimeout   time.Duration `default:"15s" placeholder:"DURATION" help:"Timeout for connecting to the inbox, and for each lookup (default: 15s)."`
 	rangeFlags
-	Ignore  []string      `sep:"none" placeholder:"TYPE" help:"A message type that a consumer behind a broker ignores. Repeat it for several."`
+	Ignore  []string      `sep:"none" placeholder:"TYPE" help:"A message type that the consumer ignores. Repeat it for several."`
 	Grace   time.Duration `default:"1m" placeholder:"DURATION" help:"Report messages as missing once the consumer has handled none of them for this long (default: 1m)."`
 	MaxWait time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (default: 10m)."`
 	Limit   int           `default:"50" placeholder:"N" help:"Maximum number of missing messages to list (default: 50). All are counted and replayed."`
@@ -51,7 +51,7 @@ func (*verifyCommand) Help() string {
 
 Unsent messages, and those older than the inbox's retention, do not count as missing. If the consumer subscribes to only some topics, give them with --topic. --since also selects messages that were scheduled for that time or later.
 
-Ignored types have no inbox record, and are counted separately. A handler's running workers report them. For a consumer behind a broker, give them with --ignore.
+Ignored types have no inbox record, and are counted separately. A handler's running workers report them. Without one, or for a consumer behind a broker, give them with --ignore.
 
 If the configuration file lists the consumer, it supplies the route, inbox, topics, ignored types, start and retention.
 
@@ -300,7 +300,7 @@ func (v *verifyCommand) print(o *office, r *verify.Report, inbox string) error {
 // whyMissing says where to look for the cause.
 func whyMissing(r *verify.Report) string {
 	if r.Handler {
-		return "An earlier release of the handler may have ignored their types. Its running workers do not."
+		return "A worker may have ignored their types. Only types that all running workers ignore are left out; if none is running, give them with --ignore."
 	}
 	return "First check the consumer's log and its dead letters. If it ignores their types, give those with --ignore."
 }
@@ -335,9 +335,6 @@ func verifyVerdicts(c *config.Config, r *verify.Report) (lines []string) {
 	default:
 		say(display.VerdictWell+" Consumer %s has handled %s.", consumer, sent)
 	}
-	if r.MaybeIgnored > 0 {
-		say(display.VerdictNote+" the inbox lacks %s, which may be ignored or lost: %s. Run verify again while workers of one release are running", phrase.Count(r.MaybeIgnored, "message"), r.WhyMaybeIgnored)
-	}
 	if r.LookBackExceeded {
 		say(display.VerdictNote+" only %s from before --since were searched for scheduled messages. Remove --since to compare all", phrase.Count(verify.LookBack, "message"))
 	}
@@ -359,12 +356,11 @@ func verdictLines(c *config.Config, r *verify.Report, inbox string) []string {
 	add(r.Handled, "handled")
 	add(r.Missing, "missing")
 	add(r.Ignored, "ignored")
-	add(r.MaybeIgnored, "unknown: ignored or lost")
 	add(r.Unrouted, "unrouted")
 	add(r.Replaying, "replaying: not sent again yet")
 	add(r.Waiting, "not sent yet: waiting, scheduled or failed")
 	add(r.NotSent-r.Unrouted-r.Replaying-r.Waiting, "not sent: expired or discarded")
-	add(r.Unknown-r.MaybeIgnored, "unknown: erased, deleted meanwhile, older than the inbox's records (inbox_retention), or from before the route's topics changed")
+	add(r.Unknown, "unknown: erased, deleted meanwhile, older than the inbox's records (inbox_retention), or from before the route's topics changed")
 	if r.Behind {
 		add(r.Undecided, "undecided: the consumer is still catching up. Run this again later, or raise --max-wait")
 	} else {

@@ -195,8 +195,7 @@ func (s *search) take(ctx context.Context, shard int, end int64) (sample, error)
 		return got, err
 	}
 	items := slices.DeleteFunc(w.Items, func(m admin.Item) bool {
-		mayBeIgnored := slices.Contains(s.Ignore, m.Type) || s.handler.Ignoring(m.Topic, m.Type) != adminview.NotIgnored
-		return !s.takes(m.Topic) || mayBeIgnored
+		return !s.takes(m.Topic) || slices.Contains(s.Ignore, m.Type) || s.handler.Ignores(m.Topic, m.Type)
 	})
 	if got.empty = len(items) == 0; len(items) > sampleSize {
 		items = items[len(items)-sampleSize:]

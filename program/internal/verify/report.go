@@ -34,10 +34,6 @@ type Report struct {
 	NotSent int `json:"not_sent"`
 	// Unknown counts messages that the inbox may have forgotten, or that the route may not have taken.
 	Unknown int `json:"unknown"`
-	// MaybeIgnored is the part of Unknown that the inbox lacks, and that the route's handler may have ignored.
-	// WhyMaybeIgnored says why that is not known.
-	MaybeIgnored    int    `json:"maybe_ignored,omitempty"`
-	WhyMaybeIgnored string `json:"why_maybe_ignored,omitempty"`
 	// Undecided counts messages that the inbox lacks, and that may still come. Behind or Full says why.
 	Undecided int `json:"undecided"`
 	// Behind means that the consumer was still catching up after Check.MaxWait.

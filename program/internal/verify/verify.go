@@ -241,14 +241,13 @@ func (r *Run) firstLook(ctx context.Context, shard int, items []admin.Item) erro
 // excuse reports whether there is a reason why the inbox lacks the message. If so, it counts it.
 func (r *Run) excuse(m *admin.Item) bool {
 	forgotten := stored.MayBeForgotten(stored.EarliestSend(m.CreatedAt, m.NotBefore), r.now(), r.check.Remembers)
-	ignoring := r.handler.Ignoring(m.Topic, m.Type)
 	switch {
 	case m.State == outbox.StateExpired, m.State == outbox.StateDiscarded:
 		r.NotSent++
 	case m.State == admin.NoRoute:
 		r.NotSent++
 		r.Unrouted++
-	case m.State == outbox.StateSent && (ignoring == adminview.Ignored || slices.Contains(r.check.Ignores, m.Type)):
+	case m.State == outbox.StateSent && (r.handler.Ignores(m.Topic, m.Type) || slices.Contains(r.check.Ignores, m.Type)):
 		r.Ignored++
 	case m.Replay > 0 && !forgotten: // a replay repairs nothing until it arrives
 		return false
@@ -257,10 +256,6 @@ func (r *Run) excuse(m *admin.Item) bool {
 		r.Waiting++
 	case m.State == admin.Unknown, m.Expires.Equal(stored.ErasedExpires), forgotten:
 		r.Unknown++
-	case ignoring == adminview.MaybeIgnored:
-		r.Unknown++
-		r.MaybeIgnored++
-		r.WhyMaybeIgnored = r.handler.WhyMaybeIgnored()
 	default:
 		return false
 	}

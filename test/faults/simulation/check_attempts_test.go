@@ -74,7 +74,7 @@ func (c *checker) mostAttempts(route int, m *message, by time.Duration) int {
 		if a.batch > 0 { // only an error of a message that is alone counts
 			continue
 		}
-		if a.answer.costs() || (a.answer == noFunction && !c.awaitsRollout(m, a)) {
+		if a.answer.costs() {
 			spent++
 		}
 		if !a.answer.refusal() {
@@ -94,7 +94,7 @@ func (c *checker) mostAttempts(route int, m *message, by time.Duration) int {
 			strikes++
 		}
 	}
-	return spent + max(strikes-freeStrikes, 0) + c.faults(by)
+	return spent + max(strikes-freeStrikes, 0) + c.faults(by) + c.attemptsWithoutFunction(route, m, by)
 }
 
 // witnessed reports whether the relay got another message through to the same destination, between a time and

@@ -145,7 +145,7 @@ func (t *timeline) rateLimited(l *lifetime) (all []span) {
 		interval = max(interval, time.Duration(float64(time.Second)/s.TotalRate)*time.Duration(t.plan.Shards))
 	}
 	for _, a := range t.calls(t.route) {
-		if interval > 0 && a.by == l && a.continues == nil {
+		if interval > 0 && a.by == l && !a.isGiveUp() {
 			paidUntil = min(max(paidUntil, a.from), a.from+time.Second) + t.scale(interval)
 			all = append(all, span{a.from, paidUntil})
 		}

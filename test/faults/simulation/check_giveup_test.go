@@ -38,6 +38,8 @@ func (c *checker) giveUps(route int, m *message) {
 func (c *checker) wrongFunction(index int, m *message, earlier []*attempt, a *attempt) string {
 	r, failure := a.by.routes[index], a.told.Failure
 	switch {
+	case r.lacksFunction(m.event()):
+		return "gets a call without a function"
 	case failure == nil && r.givesUp(m.event()) && a.told.Number > r.maxAttempts():
 		return "is handled without an attempt left"
 	case failure == nil && c.mustRememberFailure(index, m, earlier, a):
@@ -66,31 +68,33 @@ func (c *checker) wrongFunction(index int, m *message, earlier []*attempt, a *at
 	return ""
 }
 
-// mustRememberFailure reports whether the relay has called the give-up function under the lease of a later attempt,
-// and no operator has started the message afresh since.
+// mustRememberFailure reports whether the relay has called the give-up function before a later attempt, and nothing has
+// started the message afresh since.
 func (c *checker) mustRememberFailure(route int, m *message, earlier []*attempt, later *attempt) bool {
 	return slices.ContainsFunc(earlier, func(a *attempt) bool {
 		since := span{min(a.readAt, a.wholeCall().from), later.from}
 		d := &m.on[route]
 		isAfresh := d.did(admin.Retry, since) || d.did(admin.Replay, since)
-		return a.isGiveUp() && !isAfresh && !a.by.faultIn(since) && c.underOneLease(route, m, a, later)
+		return a.isGiveUp() && !isAfresh && !c.mayForgetFailure(route, m, since)
 	})
 }
 
-// underOneLease reports whether a relay has made two attempts under the same lease. It notes a permanent error for no longer.
-func (c *checker) underOneLease(route int, m *message, earlier, later *attempt) bool {
-	return earlier.by == later.by && slices.ContainsFunc(c.past.routes[route].tenures, func(t *tenure) bool {
-		return t.by == later.by && t.shard == m.shard && t.contains(earlier.wholeCall().from) && later.from < t.to
-	})
+// mayForgetFailure reports whether a call of a give-up function has ended without a recorded result.
+//
+// Guarantee 13: "A call that outlasts the drain is cancelled, and its message runs again".
+// Guarantee 2: "a relay that crashes or loses its lease".
+func (c *checker) mayForgetFailure(route int, m *message, since span) bool {
+	isCancelled := slices.ContainsFunc(m.on[route].attempts, func(a *attempt) bool { return a.isGiveUp() && a.cancelled && since.contains(a.from) })
+	return isCancelled || slices.ContainsFunc(c.past.relays, func(l *lifetime) bool { return l.faultIn(since) })
 }
 
 // followsFailure reports whether a later attempt is what a handler's permanent error leads to, if there is a give-up function:
-// that function, or the handler under a later lease if that function has not ended the message.
+// that function, or the handler if the failure may be forgotten.
 func (c *checker) followsFailure(route int, m *message, failed, later *attempt) bool {
 	if failed.isGiveUp() || !failed.by.routes[route].givesUp(m.event()) {
 		return false
 	}
-	return later.isGiveUp() || !c.underOneLease(route, m, failed, later)
+	return later.isGiveUp() || c.mayForgetFailure(route, m, span{failed.from, later.from})
 }
 
 // wrongEnding says why a message with a give-up function must not have failed or expired.
@@ -164,7 +168,32 @@ func (c *checker) listsFailureWithoutFunction(name string) bool {
 	})
 }
 
-// awaitsRollout reports whether an attempt has found no function, at a time at which that costs nothing.
-func (c *checker) awaitsRollout(m *message, a *attempt) bool {
-	return a.answer == noFunction && a.to < max(m.tx.from, m.notBefore)+contract.RolloutTime-clockGrain
+const (
+	// rolloutTime is how long a message without a function spends no attempt.
+	rolloutTime = time.Hour
+	// rolloutWait is the longest snooze of such a message.
+	rolloutWait = time.Minute
+)
+
+// functionAwaitedUntil returns when a message need no longer wait for a relay with its function, or 0.
+//
+// Guarantee 5: "A message whose type has no function waits for a worker that has one".
+func (c *checker) functionAwaitedUntil(route int, m *message) (until time.Duration) {
+	for _, l := range c.past.relays {
+		if l.routes[route].lacksFunction(m.event()) {
+			until = max(until, min(l.to, forever-rolloutWait)+rolloutWait)
+		}
+	}
+	return until
+}
+
+// attemptsWithoutFunction returns how many attempts a message may have spent for want of a function.
+func (c *checker) attemptsWithoutFunction(route int, m *message, by time.Duration) (most int) {
+	for _, l := range c.past.relays {
+		r := l.routes[route]
+		if r.lacksFunction(m.event()) && min(by, l.to) >= max(m.tx.from, m.notBefore, l.from)+rolloutTime-clockGrain {
+			most = max(most, r.maxAttempts())
+		}
+	}
+	return most
 }

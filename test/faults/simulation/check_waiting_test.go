@@ -62,7 +62,7 @@ func (t *timeline) waitOf(m *message, key []*message) (w wait, healthy bool) {
 		return w, false
 	}
 	a := d.attempts[i]
-	w = wait{span{max(m.joins().to, t.past.routes[t.route].began), a.from}, call{a, m}}
+	w = wait{span{max(m.joins().to, t.past.routes[t.route].began, t.functionAwaitedUntil(t.route, m)), a.from}, call{a, m}}
 	if t.refusedByOutage(m, w.span) {
 		return w, false
 	}

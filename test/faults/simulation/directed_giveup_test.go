@@ -91,7 +91,7 @@ func addedFunction(at time.Duration, relays int) plan {
 
 // The checker rules out an attempt within the hour, and a give-up. After the deploy, an operator retries the messages.
 func TestTypeWithoutFunctionFailsAfterAnHour(t *testing.T) {
-	w := verify(t, inMemory, addedFunction(contract.RolloutTime+time.Minute, 1), options{timed: true})
+	w := verify(t, inMemory, addedFunction(rolloutTime+time.Minute, 1), options{timed: true})
 	for _, m := range w.messages {
 		if m.name != "added.0" {
 			continue

@@ -7,7 +7,7 @@ func shareAnswer(batch []request) {
 	cause := slices.MaxFunc(batch, func(a, b request) int { return a.planned.severity() - b.planned.severity() })
 	shared := cause.planned
 	switch shared {
-	case retryable, permanent, snoozed, panicked, noFunction:
+	case retryable, permanent, snoozed, panicked:
 		shared = rolledBack
 	}
 	for i := range batch {
@@ -35,7 +35,7 @@ func (a answer) severity() int {
 // that the relay has to find the message which has caused it.
 func (d *delivery) faultsMet() (n int) {
 	for _, a := range d.attempts {
-		if a.isGiveUp() || a.answer == noFunction {
+		if a.isGiveUp() {
 			continue
 		}
 		if a.batch == 0 || a.arrival > 0 || a.answer == crashed {

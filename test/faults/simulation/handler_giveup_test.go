@@ -30,6 +30,18 @@ func (r route) lacksFunction(e contract.Event) bool {
 	return r.Mode == handler && r.LacksAddedType && e.Type == addedType
 }
 
+// events returns what the handler tells its relay.
+func (r route) events() *contract.Events {
+	if !r.LacksAddedType {
+		return nil
+	}
+	var events contract.Events
+	for _, topic := range topics {
+		events.Taken = append(events.Taken, contract.Event{Topic: topic})
+	}
+	return &events
+}
+
 func (r route) givesUp(e contract.Event) bool {
 	return r.Mode == handler && slices.Contains(r.GiveUp.Topics, e.Topic) && !r.lacksFunction(e)
 }
@@ -69,16 +81,6 @@ func (p *publisher) decideGiveUp(m *message) answer {
 		return accepted
 	}
 	return f.Answers[m.index%len(f.Answers)]
-}
-
-// noFunctionError returns the error of a call that has a message without a function, or nil.
-func (p *publisher) noFunctionError(requests []request) error {
-	for _, r := range requests {
-		if e := r.message.event(); p.lacksFunction(e) {
-			return contract.NoFunction(e, "Ignoring(TYPE)")
-		}
-	}
-	return nil
 }
 
 // leadsToGiveUp reports whether an outcome has spent the handler's attempt, and leaves the next one to the give-up function.

@@ -102,7 +102,7 @@ var givingUp = []situation{
 	{"a give-up function that is unavailable", givenUp(func(a *attempt, _ route) bool { return a.answer == unavailable })},
 	{"a give-up function that crashes", givenUp(func(a *attempt, _ route) bool { return a.answer == crashed })},
 	{"a handler that the inbox skips after a give-up", attempted(func(a *attempt, _ route) bool { return a.skipped && !a.isGiveUp() })},
-	{"a type without a function", attempted(func(a *attempt, _ route) bool { return a.answer == noFunction })},
+	{"a type without a function", settled(contract.ErrNoFunction.Error())},
 }
 
 // onPostgres are the situations that need its server.

@@ -100,7 +100,7 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 		if r.isGiveUp() && !r.skipped && !r.blameless {
 			r.told.Failure.Reach()
 		}
-		if p.Mode.perMessage() && len(d.attempts) == 0 && !r.planned.refusal() && r.planned != noFunction {
+		if p.Mode.perMessage() && len(d.attempts) == 0 && !r.planned.refusal() {
 			takes = max(takes, m.takes)
 		}
 		d.attempts, requests = append(d.attempts, r.attempt), append(requests, r)
@@ -157,11 +157,8 @@ func (p *publisher) end(requests []request, all answer) (results []outbox.Result
 		}
 		w.logf("%s sends %s on %s, since %v: %s", p.p.name, r.message, p.Settings.Name, r.from, text)
 		err := r.answer.classify(errors.New(text))
-		switch r.answer {
-		case snoozed:
+		if r.answer == snoozed {
 			err = outbox.Snooze(w.scale(snoozeDelay), err)
-		case noFunction, rolledBack:
-			err = cmp.Or(p.noFunctionError(requests), err)
 		}
 		results = append(results, outbox.Result{Err: err})
 	}
@@ -214,9 +211,6 @@ func (p *publisher) followersFillMemory(msgs []outbox.Message) bool {
 func (p *publisher) decide(m *message, next *attempt) (_ answer, blameless bool) {
 	if p.p.refused != unanswered {
 		return p.p.refused, true
-	}
-	if p.lacksFunction(m.event()) {
-		return noFunction, false
 	}
 	if next.skipped = m.on[p.index].inboxSkips(next); next.skipped {
 		return accepted, false

@@ -47,7 +47,6 @@ var falsifiedGiveUps = []falsification{
 	ofGiveUp("handled after a snoozed give-up", ruleGiveUp, snoozed, func(m *message, _, _ *attempt) { m.on[0].first.told.Failure = nil }),
 	{"attempt for a missing function", ruleAttempts, addedFunction(time.Second, 1), func(first, _ *message) {
 		d := &first.on[0]
-		d.attempts = []*attempt{{span: d.first.span, by: d.first.by, answer: noFunction}}
 		d.charges = []charge{{at: time.Minute, by: d.first.by, attempts: 1}}
 	}},
 }
