@@ -33,8 +33,7 @@ export async function deleteData(db: object, options: Options): Promise<void> {
         `postrider: reset deletes all messages, but the relay or worker ${relay} is running on this database: give the tests their own database, or stop it. If it was killed, wait until its lease ends`,
       );
     }
-    // Beside a mere inbox, a table with the name timer or cursor is the application's.
-    for (const name of hasOutbox ? names : ['inbox']) if (dataTable.test(name)) await tables.clear(name);
+    for (const name of names) if (dataTable.test(name)) await tables.clear(name);
   } catch (cause) {
     if (!hasSqlState(cause, '42501') && errorCode(cause) !== codes.tableDenied) throw cause;
     throw new Error("postrider: reset may not read or delete from Postrider's tables: connect as their owner", {
@@ -54,14 +53,19 @@ function postgresTables(db: object, options: Options): Tables {
   };
 }
 
-// The application can share the schema, and have a table such as outbox or log_2026. Ours have a payload of our type.
-const isOurs = `(relname !~ '^(log_|outbox)' OR EXISTS (SELECT FROM pg_catalog.pg_attribute
-  JOIN pg_catalog.pg_type AS t ON t.oid = atttypid WHERE attrelid = c.oid AND typname = 'message_payload'))`;
+// The application can have its own tables in the schema, also with names such as inbox, timer or log_2026.
+const isOurs = `CASE
+  WHEN relname = 'inbox'
+    THEN EXISTS (SELECT FROM pg_catalog.pg_proc WHERE pronamespace = n.oid AND proname = 'inbox_record')
+  WHEN relname IN ('parked', 'receipt', 'cursor', 'gap', 'mark', 'member') THEN payload.oid IS NOT NULL
+  WHEN relname ~ '^(log_[0-9]+|timer)$'
+    THEN EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND atttypid = payload.oid) END`;
 
 async function tablesWhere(condition: string, db: object, options: Options): Promise<string[]> {
   const sql = `SELECT coalesce(string_agg(relname, ','), '') AS v FROM pg_catalog.pg_class AS c
-    JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace WHERE nspname = $1::text AND relkind = 'r'
-      AND ${isOurs} AND ${condition}`;
+    JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
+    LEFT JOIN pg_catalog.pg_type AS payload ON typnamespace = n.oid AND typname = 'message_payload'
+    WHERE nspname = $1::text AND relkind = 'r' AND ${isOurs} AND ${condition}`;
   return String(await driverOf(db).value(sql, options.schema || 'postrider')).split(',');
 }
 

@@ -21,8 +21,8 @@ export interface HandlerCall {
  * Call `next` once. It rejects with the call's error, also with a `Snooze`. It resolves to true after a success, and
  * to false if the call could not start or was cancelled by a stop, so that its messages come again.
  *
- * An error that you throw before the call, or in place of its error, counts as the handler's. Swallowing an error does
- * not make the call succeed, and an error after a success is only logged.
+ * An error that you throw counts as the handler's, also after a success. If the handler's transaction has committed,
+ * the retry skips the handler. Swallowing an error does not make the call succeed.
  */
 export type Middleware = (call: HandlerCall, next: () => Promise<boolean>) => PromiseLike<unknown>;
 
@@ -94,7 +94,8 @@ async function runOne(
 function afterError(cause: unknown, delivered: Delivered | undefined, inner: Inner): Delivered {
   if (delivered && inner.isFailure(delivered) && cause === delivered.cause) return delivered;
   const error = errorText(cause);
-  if (delivered && (!inner.isFailure(delivered) || delivered.incomplete)) {
+  // A success does not stand: the middleware may have failed to commit a transaction around the handler's.
+  if (delivered && delivered.outcome !== 'ok' && (!inner.isFailure(delivered) || delivered.incomplete)) {
     const fields = { route: inner.runner.name, error, stack: (cause as Error | undefined)?.stack };
     inner.log({ level: 'error', message: 'middleware failed after a call, whose outcome stands', fields });
     return delivered;

@@ -65,6 +65,10 @@ export class Reader {
     return !isNew;
   }
 
+  async deleteRecord(consumer: string, id: string): Promise<void> {
+    await (await this.open()).deleteRecord(consumer, id);
+  }
+
   private open(): Promise<Open> {
     return databaseOf(this.tx, { schema: this.schema }).open('drain');
   }

@@ -11,8 +11,15 @@ export class SideEffects {
 
   constructor(private readonly runner: Runner) {}
 
-  /** Resolves only when the handler has returned, even if the call is cancelled. Never rejects. */
-  async deliver(incoming: Incoming, call: Call): Promise<Delivered> {
+  /**
+   * Resolves only when the handler has returned, even if the call is cancelled. Never rejects.
+   * `surround` adds the middleware, which can still fail a call that another one waits for.
+   */
+  async deliver(
+    incoming: Incoming,
+    call: Call,
+    surround: (run: () => Promise<Delivered>) => Promise<Delivered>,
+  ): Promise<Delivered> {
     const { id } = incoming.message;
     // A relay that has restarted, or has lost its lease, does not know of the earlier call.
     for (let earlier = this.running.get(id); earlier; earlier = this.running.get(id)) {
@@ -20,7 +27,7 @@ export class SideEffects {
       const delivered = await earlier;
       if (delivered.outcome === 'ok') return delivered;
     }
-    const running = this.run(incoming, call).finally(() => this.running.delete(id));
+    const running = surround(() => this.run(incoming, call)).finally(() => this.running.delete(id));
     this.running.set(id, running);
     return running;
   }

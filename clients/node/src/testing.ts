@@ -133,6 +133,8 @@ class TestRoute {
   private readonly retries: Retries;
   /** The ids that the inbox knows. */
   private readonly seen = new Set<string>();
+  /** The ids for which the handler has succeeded, but not yet its middleware. */
+  private readonly unconfirmed = new Set<string>();
   /** Without a clock, a brief snooze must not end while `drain` runs. */
   private readonly startedAt = new Date();
 
@@ -243,7 +245,18 @@ class TestRoute {
     const delivered = await new AsyncResource('postrider.message').runInAsyncScope(() =>
       inTraceOfBatch(batch, () => surround(this.options.middleware, inner)),
     );
+    for (const { message } of batch) await this.settle(message.id, delivered);
     if (delivered.outcome !== 'ok') throw delivered.cause;
+  }
+
+  private async settle(id: string, { outcome }: Delivered): Promise<void> {
+    if (outcome === 'ok') {
+      this.seen.add(id);
+      if (this.unconfirmed.delete(id)) this.handled++;
+    } else if (this.runner.kind === 'handleWithoutTx' && this.unconfirmed.delete(id)) {
+      // A relay would have recorded nothing. If the transaction has failed, the middleware's error says more.
+      await this.reader.deleteRecord(this.runner.name, id).catch(() => undefined);
+    }
   }
 
   private async deliver(batch: Incoming[]): Promise<Delivered> {
@@ -255,8 +268,7 @@ class TestRoute {
     };
     try {
       const fresh = await onceEach(tx, runner.name, ids, handle, { schema });
-      this.handled += fresh.length;
-      for (const id of ids) this.seen.add(id);
+      for (const id of fresh) this.unconfirmed.add(id);
       return { outcome: 'ok' };
     } catch (cause) {
       return { outcome: 'error', cause };

@@ -8,6 +8,11 @@ import { drain } from 'postrider/testing';
 import { failure, until } from './calls.js';
 import { effect, effects, expect, isMysql, listed, pool, quickly, rolledBack, send, start } from './database.js';
 
+const internal = (name) => import(new URL(name, import.meta.resolve('postrider')));
+const [{ Call }, { Handlers }, { runnersOf }] = await Promise.all(['call.js', 'handlers.js', 'runners.js'].map(internal));
+
+const late = new Error('too late');
+
 /** Notes how each call has ended. */
 const noting = (endings) => (_, next) => next().then((isDone) => endings.push(isDone), (error) => endings.push(error));
 
@@ -31,19 +36,31 @@ test('middleware surrounds the commit, in order and in the context of its call',
   assert.deepEqual(calls, [{ handler: 'wrapped', messages: [message] }]);
 });
 
-test('middleware cannot change what has committed', async (t) => {
+/** Swallows the call's error, and fails after a success in the first attempt. */
+async function contrary({ messages }, next) {
+  if ((await next().catch(() => false)) && messages[0].attempt === 1) throw late;
+}
+
+test('a swallowed error still fails the call, and so does an error after the commit', async (t) => {
   const facts = topic('facts');
-  const [endings, logged] = [[], []];
-  async function contrary(_, next) {
-    if (await next().catch(() => false)) throw new Error('too late');
-  }
+  const endings = [];
   await send([facts, 'a'], [facts, 'b']);
   const handler = facts.handle('facts', (tx, m) => (m.data === 'a' && m.attempt === 1 ? Promise.reject(failure) : effect(tx, m)), quickly);
-  await start(t, [handler], { middleware: [noting(endings), contrary], log: ({ fields }) => logged.push(fields.error) });
-  await until(() => assert.deepEqual(endings, [failure, true, true]));
+  await start(t, [handler], { middleware: [noting(endings), contrary] });
+  await until(() => assert.deepEqual(endings, [failure, true, late, true]));
   assert.equal(endings[0], failure);
   assert.deepEqual(await effects('facts'), ['a', 'b']);
-  assert.equal(logged.filter((error) => error === 'too late').length, 2);
+});
+
+test("a call without a transaction does not take over a success that the earlier call's middleware fails", async () => {
+  const attempts = [];
+  const [runner] = runnersOf([topic('twice').handleWithoutTx('twice', async (m) => void attempts.push(m.attempt))]);
+  const checked = { handlers: [{ runner, start: { name: 'twice', route: {} } }], middleware: [contrary] };
+  const handlers = new Handlers({}, checked, () => {});
+  const message = { id: 'a', topic: 'twice', key: '', type: '', headers: {}, payload: Buffer.from('1') };
+  const results = await Promise.all([1, 2].map((attempt) => handlers.deliver([{ message, attempt: { attempt } }], new Call('twice'))));
+  handlers.close();
+  assert.deepEqual([results.map(({ outcome }) => outcome), attempts], [['error', 'ok'], [1, 2]]);
 });
 
 test("middleware's errors count as the handler's, except after a commit halfway", async (t) => {
@@ -110,4 +127,20 @@ test("drain's middleware sees each call once, also that of a give-up function", 
   assert.deepEqual([states, endings], [['1', '2', 'failed'], [failure, failure, true]]);
   await assert.rejects(drain(tx, handler, { middleware: entering }), /middleware must be an array of functions/);
   await assert.rejects(work({ pool, handlers: [handler], middleware: [undefined] }), /middleware must be an array of functions/);
+}));
+
+test('after an error of middleware, drain repeats what has no inbox record', () => rolledBack(async (tx) => {
+  const audited = topic('audited');
+  async function atomic(call, next) {
+    await tx.query('SAVEPOINT atomic');
+    await contrary(call, next).catch((error) => tx.query('ROLLBACK TO SAVEPOINT atomic').then(() => Promise.reject(error)));
+  }
+  await audited.enqueue(tx, 'a', 'a');
+  await audited.enqueue(tx, 'b', 'b');
+  for (const [kind, middleware, want] of [['handle', contrary, 'ab'], ['handleBatch', atomic, 'abaabb'], ['handleWithoutTx', contrary, 'aabb']]) {
+    let seen = '';
+    const handler = audited[kind](kind, async (...args) => void (seen += [args.at(kind === 'handleWithoutTx' ? 0 : 1)].flat().map((m) => m.data).join('')));
+    assert.equal(await drain(tx, handler, { retry: true, middleware: [middleware] }), 2);
+    assert.equal(seen, want);
+  }
 }));

@@ -54,6 +54,13 @@ if (!isMysql) {
     await pool.query('CREATE TABLE shared.outbox AS SELECT 1; CREATE TABLE shared.log_2026 AS SELECT 1');
     await reset(pool, { schema: 'shared' });
     assert.equal((await pool.query('TABLE shared.outbox UNION ALL TABLE shared.log_2026')).rowCount, 2);
+
+    // Older tables have no timers.
+    await pool.query('DROP TABLE shared.timer CASCADE; CREATE TABLE shared.timer AS SELECT 1');
+    await reset(pool, { schema: 'shared' });
+    await pool.query('CREATE SCHEMA mail; CREATE TABLE mail.inbox AS SELECT 1');
+    await assert.rejects(reset(pool, { schema: 'mail' }), /reset needs a migrated database/);
+    assert.equal((await pool.query('TABLE shared.timer UNION ALL TABLE mail.inbox')).rowCount, 2);
   });
 
   test('drain warns if it finds only committed messages', async (t) => {

@@ -43,6 +43,7 @@ class Progress:
     state: State = State.PENDING
     attempt: int = 1
     due: datetime | None = None
+    has_begun: bool = False  # so a retry is a call, even if middleware has failed after the inbox record
     runs_alone: bool = False  # because its batch has failed, or it is given up
     failure: Failure | None = None  # with one, the next call is for the give-up function
 

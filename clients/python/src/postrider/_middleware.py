@@ -1,15 +1,12 @@
 """Runs the application's middleware around a call, in a worker and in `drain`."""
 
 import inspect
-import logging
 from annotationlib import Format
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
 
 from ._message import Received
-
-log = logging.getLogger("postrider")
 
 _FORM = "a function that takes the call and returns a context manager, such as one with @contextlib.contextmanager"
 
@@ -46,31 +43,25 @@ def checked(given: object) -> tuple[Middleware, ...]:
 def around(middleware: Sequence[Middleware], handler: str, messages: Sequence[Received]) -> Iterator[None]:
     """Surround a call, with the first middleware outermost.
 
-    Middleware can prevent the call, or replace its error, by raising. It cannot change whether the call has succeeded.
+    What middleware raises is the call's error, also after a success: its own transaction may have failed to commit.
+    It cannot make a call succeed.
     """
     call = Call(handler, tuple(messages))
     with ExitStack() as stack:
         for one in middleware:
-            stack.enter_context(_keeping_outcome(one, call))
+            stack.enter_context(_keeping_failure(one, call))
         yield
 
 
 @contextmanager
-def _keeping_outcome(middleware: Middleware, call: Call) -> Iterator[None]:
+def _keeping_failure(middleware: Middleware, call: Call) -> Iterator[None]:
     """Each middleware has its own, so that an inner one cannot hide the truth from an outer one."""
     failure: BaseException | None = None
-    has_succeeded = False
-    try:
-        with middleware(call):
-            try:
-                yield
-            except BaseException as error:
-                failure = error
-                raise
-            has_succeeded = True
-    except Exception:
-        if not has_succeeded:
+    with middleware(call):
+        try:
+            yield
+        except BaseException as error:
+            failure = error
             raise
-        log.exception("worker %s: middleware failed after a successful call, which is not repeated", call.handler)
     if failure is not None:  # the middleware has swallowed it
         raise failure

@@ -77,6 +77,8 @@ def _caused(error: Exception, cause: BaseException | None) -> Exception:
 
 
 def _is_replaceable(attempt: Attempt) -> bool:
-    """Whether the result is only what the handler's error means, rather than something that we know."""
-    is_known = attempt.result is _outcome.OK or attempt.result is _outcome.CANCELLED or "incomplete" in attempt.result
+    """Whether the result is a success, or only what the handler's error means, rather than a failure that we know."""
+    if attempt.result is _outcome.OK:
+        return True
+    is_known = attempt.result is _outcome.CANCELLED or "incomplete" in attempt.result
     return not is_known and not attempt.is_waiting()

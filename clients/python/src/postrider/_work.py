@@ -54,7 +54,7 @@ def work(
     mapping can be given as keywords instead.
 
     Each `middleware` gets a `Call`, and returns a context manager that surrounds it, including its commit. It sees the
-    call's exception, and may raise another instead. Swallowing it changes nothing.
+    call's exception. One that it raises is the call's, also after a success. Swallowing one changes nothing.
 
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
     handlers finish. With `once`, it returns when nothing is due.

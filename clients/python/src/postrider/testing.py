@@ -184,7 +184,11 @@ def _in_copied_context(steps: Coroutine[Any, Any, int]) -> Generator[Any, None, 
 def _deliver(driver: Driver, tx: Tx, delivery: Delivery, backlog: Backlog) -> int:
     handler, schema = delivery.handler, backlog.schema
     lend = partial(nullcontext, tx)
-    new = [m for m in delivery.messages if ask(lend, _sql.record(handler.name, m, schema)) == "true"]
+    new = [
+        m
+        for m in delivery.messages
+        if backlog.progress(handler, m).has_begun or ask(lend, _sql.record(handler.name, m, schema)) == "true"
+    ]
     if not new:
         return 0
 
@@ -196,18 +200,26 @@ def _deliver(driver: Driver, tx: Tx, delivery: Delivery, backlog: Backlog) -> in
 
     with _surrounded(handler, new, backlog) as steps:
         if handler.kind is Kind.WITHOUT_TX:
-            call(*steps.pop())
-        with driver.block():  # `once` does not accept the transaction of a TestCase
-            once(tx, handler.name, new[0], handle, schema=schema)
-            if handler.kind is not Kind.WITHOUT_TX:
+            call(*steps[0])
+        else:
+            with driver.block():  # `once` does not accept the transaction of a TestCase
+                once(tx, handler.name, new[0], handle, schema=schema)
                 _constraints.run(driver, _constraints.CHECK)
+    if handler.kind is Kind.WITHOUT_TX:  # as the relay does, only after the middleware has succeeded
+        with driver.block():
+            driver.run(_sql.record(handler.name, new[0], schema))
     return len(new)
 
 
 async def _deliver_async(driver: Driver, tx: AsyncTx, delivery: Delivery, backlog: Backlog) -> int:
     handler, schema = delivery.handler, backlog.schema
     lend = partial(nullcontext, tx)
-    new = [m for m in delivery.messages if await ask_async(lend, _sql.record(handler.name, m, schema)) == "true"]
+    new = [
+        m
+        for m in delivery.messages
+        if backlog.progress(handler, m).has_begun
+        or await ask_async(lend, _sql.record(handler.name, m, schema)) == "true"
+    ]
     if not new:
         return 0
 
@@ -219,11 +231,14 @@ async def _deliver_async(driver: Driver, tx: AsyncTx, delivery: Delivery, backlo
 
     with _surrounded(handler, new, backlog) as steps:
         if handler.kind is Kind.WITHOUT_TX:
-            await call_async(*steps.pop())
-        async with driver.block():
-            await aio.once(tx, handler.name, new[0], handle, schema=schema)
-            if handler.kind is not Kind.WITHOUT_TX:
+            await call_async(*steps[0])
+        else:
+            async with driver.block():
+                await aio.once(tx, handler.name, new[0], handle, schema=schema)
                 await _constraints.run_async(driver, _constraints.CHECK)
+    if handler.kind is Kind.WITHOUT_TX:
+        async with driver.block():
+            await driver.run(_sql.record(handler.name, new[0], schema))
     return len(new)
 
 
@@ -234,5 +249,7 @@ def _surrounded(handler: HandlerConfig, messages: list[Received], backlog: Backl
     if isinstance(dispatch, Typed):
         # This raises if a function is missing. In a worker the relay notices that, so no middleware does.
         dispatch.steps([message for message in messages if dispatch.declaration_of(message) is None])
+    for message in messages:
+        backlog.progress(handler, message).has_begun = True
     with _middleware.around(backlog.middleware, handler.name, messages):
         yield dispatch.steps(messages)

@@ -124,6 +124,21 @@ class Checks:
         self.assertIsNone(tag.get())
         self.assertRaisesRegex(TypeError, "must be a list", self.drain, handler, middleware=self.watch)
 
+    def test_an_error_of_middleware_after_a_success_is_retried_as_in_a_worker(self):
+        @contextmanager
+        def fail_once(call):
+            yield
+            if call.messages[0].attempt == 1:
+                fail()
+
+        self.send(1)
+        for kind in KINDS:
+            self.seen.clear()
+            handler, options = self.declare(self.note, kind), {"middleware": [self.watch, fail_once]}
+            self.assertEqual([self.drain(handler, failures=self.failures, **options) for _ in range(2)], [1, 0])
+            again = [1] if kind == "handle_without_tx" else []
+            self.assertEqual(self.seen, [1, (Failure, "middleware"), *again, (kind, [False])])
+
 
 class Sync(Checks, unittest.TestCase):
     kind = drivers.Django

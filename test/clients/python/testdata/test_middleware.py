@@ -5,7 +5,8 @@ import threading
 import unittest
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
 
-from django.db import connections
+from django.db import IntegrityError, connections
+from drivers import admin
 from opentelemetry import baggage, context
 from test_topic_handlers import ATOMIC, BatchWorker, CallWorker, Step, new_topic, record, send
 from test_worker import MAIN, URL, Worker, setUpModule  # noqa: F401 (unittest calls setUpModule)
@@ -61,15 +62,44 @@ class Outcomes(unittest.TestCase):
                 self.assertEqual(outcomes, ["ok", "error", "permanent", "held", "ok"])
                 self.assertEqual(outer.kinds(), [None, ValueError, ValueError, asyncio.CancelledError, None])
 
-    def test_its_error_replaces_only_that_of_a_handler_that_has_committed_nothing(self):
+    def test_its_error_is_the_calls_unless_that_was_held_or_has_committed_halfway(self):
         for kind in MAIN:
             with self.subTest(kind):
                 outer = Watcher()
                 w, outcomes = self.outcomes(kind, outer, meddle)
-                self.assertEqual(outcomes, ["ok", "unavailable", "permanent", "held", "permanent"])
+                self.assertEqual(outcomes, ["error", "unavailable", "permanent", "held", "permanent"])
                 self.assertEqual(w.handled(), ["a", "b", "commit"])
-                self.assertIsNone(outer.errors[0])
-                self.assertIn("middleware failed after a successful call", "".join(w.lines))
+                self.assertIsInstance(outer.errors[0], OSError)
+
+    def test_a_call_is_retried_if_the_commit_of_its_middleware_fails(self):
+        topic, watcher = new_topic(), Watcher()
+        admin("CREATE TABLE invoices (id int PRIMARY KEY, corrects int REFERENCES invoices INITIALLY DEFERRED)")
+        self.addCleanup(admin, "DROP TABLE invoices")
+
+        def bill(tx, message):
+            tx.cursor().execute("INSERT INTO invoices VALUES (%s, 2)", [message.attempt])
+
+        send(topic, Step("a"))
+        handler = topic.handle(topic.name, give_up=bill, max_attempts=1)(bill)  # the second call needs no wait
+        middleware = [watcher, lambda call: ATOMIC()]
+        postrider.work(handler, database_url=URL, transaction=ATOMIC, once=True, middleware=middleware)
+        self.assertEqual((watcher.kinds(), admin("TABLE invoices")), ([IntegrityError, None], [(2, 2)]))
+
+    def test_after_its_error_only_a_handler_without_a_transaction_runs_again(self):
+        @contextmanager
+        def fail_once(call):
+            yield
+            if call.messages[0].attempt == 1:
+                raise OSError("too late")
+
+        for kind in MAIN:
+            watcher = Watcher()
+            with self.subTest(kind), Worker(kind, ["a"], middleware=[watcher, fail_once]) as w:
+                w.until(lambda watcher=watcher: None in watcher.errors)
+                self.assertEqual((watcher.kinds(), w.handled()), ([OSError, None], ["a"]))
+            with self.subTest(kind), CallWorker(kind, ["a"], middleware=[fail_once]) as w:
+                w.until(lambda w=w: w.inbox() == 1)
+                self.assertEqual(w.seen, [("a", 1), ("a", 2)])
 
     def test_a_stop_is_no_failure_but_an_exit_is(self):
         for kind in MAIN:
