@@ -21,11 +21,13 @@ def open_connections() -> list[Any]:
     return [connection for connection in kept if connection.connection is not None and connection.vendor != "sqlite"]
 
 
-def release_connections(*, exiting: bool = False) -> None:
+def release_connections(*, exiting: bool = False, in_transaction: bool = True) -> None:
     """Close this thread's connections like Django after a request."""
     if not _is_configured():
         return
     for connection in sys.modules["django.db"].connections.all(initialized_only=True):
+        if connection.in_atomic_block and not in_transaction:
+            continue
         connection.queries_log.clear()
         with suppress(Exception):  # Django drops the connection even if closing it fails
             if exiting or connection.settings_dict["OPTIONS"].get("pool"):

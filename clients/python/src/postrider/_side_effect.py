@@ -42,7 +42,6 @@ class SideEffect(Attempt):
                     call(function, message)
         except BaseException as error:
             self.fail(error)
-        _django_state.release_connections()
 
     async def run_async(self) -> None:
         try:

@@ -9,7 +9,6 @@ from contextlib import contextmanager
 
 from . import _middleware, _outcome
 from ._attempt import TIMED_OUT, Attempt
-from ._django_state import release_connections
 from ._errors import PermanentError
 from ._handler import Kind
 
@@ -23,7 +22,6 @@ class Surrounded:
     def run(self) -> None:
         with self.keeping_error(), self.middleware():
             self.attempt.run()
-        release_connections()  # those that the middleware has used
 
     async def run_async(self) -> None:
         with self.keeping_error(), self.middleware():

@@ -85,6 +85,17 @@ class Outcomes(unittest.TestCase):
         postrider.work(handler, database_url=URL, transaction=ATOMIC, once=True, middleware=middleware)
         self.assertEqual((watcher.kinds(), admin("TABLE invoices")), ([IntegrityError, None], [(2, 2)]))
 
+    def test_its_atomic_commits_the_writes_of_a_handler_without_a_transaction(self):
+        topic = new_topic()
+
+        @topic.handle_without_tx(topic.name)
+        def note(message):
+            connections["admin"].cursor().execute("INSERT INTO handled (worker) VALUES (%s)", [topic.name])
+
+        send(topic, Step("a"))
+        postrider.work(note, database_url=URL, once=True, middleware=[lambda call: ATOMIC()])
+        self.assertEqual(admin(f"SELECT count(*) FROM handled WHERE worker = '{topic.name}'"), [(1,)])
+
     def test_after_its_error_only_a_handler_without_a_transaction_runs_again(self):
         @contextmanager
         def fail_once(call):
