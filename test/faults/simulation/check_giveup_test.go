@@ -37,10 +37,12 @@ func (c *checker) giveUps(route int, m *message) {
 // wrongFunction says what is wrong with the choice of a call's function, or with what a give-up function is told.
 func (c *checker) wrongFunction(index int, m *message, earlier []*attempt, a *attempt) string {
 	r, failure := a.by.routes[index], a.told.Failure
+	// A deploy that lowers the attempts leaves the handler the one that was due.
+	hasAttempt := c.anyRelay(index, span{m.tx.from, a.from}, func(r route) bool { return a.told.Number <= r.maxAttempts() })
 	switch {
 	case r.lacksFunction(m.event()):
 		return "gets a call without a function"
-	case failure == nil && r.givesUp(m.event()) && a.told.Number > r.maxAttempts():
+	case failure == nil && r.givesUp(m.event()) && !hasAttempt:
 		return "is handled without an attempt left"
 	case failure == nil && c.mustRememberFailure(index, m, earlier, a):
 		return "is handled after a call of its give-up function"
@@ -79,13 +81,15 @@ func (c *checker) mustRememberFailure(route int, m *message, earlier []*attempt,
 	})
 }
 
-// mayForgetFailure reports whether a call of a give-up function has ended without a recorded result.
+// mayForgetFailure reports whether a call of a give-up function has ended without a recorded result, or a deploy has removed
+// the function.
 //
 // Guarantee 13: "A call that outlasts the drain is cancelled, and its message runs again".
 // Guarantee 2: "a relay that crashes or loses its lease".
-func (c *checker) mayForgetFailure(route int, m *message, since span) bool {
-	isCancelled := slices.ContainsFunc(m.on[route].attempts, func(a *attempt) bool { return a.isGiveUp() && a.cancelled && since.contains(a.from) })
-	return isCancelled || slices.ContainsFunc(c.past.relays, func(l *lifetime) bool { return l.faultIn(since) })
+func (c *checker) mayForgetFailure(index int, m *message, since span) bool {
+	isCancelled := slices.ContainsFunc(m.on[index].attempts, func(a *attempt) bool { return a.isGiveUp() && a.cancelled && since.contains(a.from) })
+	isRemoved := c.anyRelay(index, since, func(r route) bool { return !r.givesUp(m.event()) })
+	return isCancelled || isRemoved || slices.ContainsFunc(c.past.relays, func(l *lifetime) bool { return l.faultIn(since) })
 }
 
 // followsFailure reports whether a later attempt is what a handler's permanent error leads to, if there is a give-up function:

@@ -74,6 +74,15 @@ func giveUpPlans() []directed {
 		{name: "give-up-in-a-left-call", long: true, plan: slow(stopOfFirst)},
 		{name: "give-up-meets-a-stop-and-a-discard", on: onMemory, plan: slow(stopOfFirst, onSlowCalls(15*time.Second, admin.Discard))},
 		{name: "give-up-meets-a-stop-and-an-erasure", on: onSQLite, plan: slow(stopOfFirst, step{24 * time.Second, erase{Key: "k1"}})},
+		{name: "give-up-ends-undecided-in-a-left-call", on: onMemory, plan: plan{Seed: 958, Shards: 2, Relays: 2, Lease: 3 * time.Second, Routes: []route{
+			{Settings: relay.Route{Name: "r0", Topics: []string{"**"}}},
+			{
+				Settings: relay.Route{Name: "r1", Topics: []string{"b", "c"}}, Mode: handler, Receiver: receiver{SlowTopic: "c"},
+				GiveUp: giveUpFunction{Topics: []string{"c"}, Answers: []answer{accepted, gateway, permanent, crashed, accepted}, Repeats: 1},
+			},
+		}, Steps: []step{
+			{Do: load{Name: "doomed-r1", Topics: []string{"b", "c"}, Count: 12, Keys: 2, Answers: []answer{permanent}}},
+		}}},
 		{name: "deploy-adds-a-function", long: true, plan: addedFunction(5*time.Second, 2)},
 	}
 }

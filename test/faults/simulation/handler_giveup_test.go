@@ -36,7 +36,7 @@ func (r route) events() *contract.Events {
 		return nil
 	}
 	var events contract.Events
-	for _, topic := range topics {
+	for _, topic := range append([]string{newTopic}, topics...) { // all that a plan writes to
 		events.Taken = append(events.Taken, contract.Event{Topic: topic})
 	}
 	return &events
