@@ -54,7 +54,8 @@ func (a *Admin) firstWithoutFunction(ctx context.Context, r *RouteStatus, state 
 			return nil
 		}
 		for _, m := range w.Items {
-			if m.setQueued(); !m.Queued && lacksFunction(m.Error) {
+			m.setQueued()
+			if !m.Queued && lacksFunction(m.Error) {
 				return &m
 			}
 		}

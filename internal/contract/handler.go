@@ -180,7 +180,7 @@ func CallerOf(ctx context.Context) context.Context {
 // Attempt is what the relay tells a handler about one message of a call.
 type Attempt struct {
 	Number     int  // from 1
-	Last       bool // an error fails the message
+	Last       bool // an error causes no retry
 	EnqueuedAt time.Time
 	Failure    *Failure // not nil: the call has only this message, and is for the give-up function
 }
