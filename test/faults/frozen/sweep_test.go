@@ -55,8 +55,10 @@ func migration(name string, upgrade bool) subject {
 	s.name, s.prepare = name, func(r *rig) {
 		if upgrade {
 			script := must(pgstore.Script(pgstore.Options{Shards: 1}))(r)
+			script, _, _ = strings.Cut(script, "-- Each of these adds one missing trigger.")
 			first, later, _ := strings.Cut(script, "\n-- 0002")
-			r.exec(first + "\n-- 0002" + strings.ReplaceAll(later, "\nIF version < ", "\nIF false AND version < "))
+			skipLater := strings.NewReplacer("\nIF version < ", "\nIF false AND version < ", "schema_id || '.commit_install()'", "'1'")
+			r.exec(first + "\n-- 0002" + skipLater.Replace(later))
 			r.exec(`UPDATE postrider.meta SET value = '1'`)
 		}
 	}
@@ -139,13 +141,13 @@ func (s subject) play(r *rig, judge func(statement) verdict) (frozen bool) {
 }
 
 // A first run lists the statements of each subject. Then each statement gets a run that freezes
-// after it. The smaller sizes draw a few subjects and statements.
+// after it. The smaller sizes list every subject too, but draw a few subjects and statements to freeze.
 func TestFreezeAfterEachStatement(t *testing.T) {
 	t.Parallel()
 	server, seed := newServer(t), testsize.Seed(t)
 	drawn := slices.Clone(subjects)
 	testsize.Rand(seed, "subjects").Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
-	for _, s := range drawn[:testsize.Pick(4, len(drawn))] {
+	for place, s := range drawn {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			var mu sync.Mutex
@@ -160,7 +162,7 @@ func TestFreezeAfterEachStatement(t *testing.T) {
 					return pass
 				})
 			})
-			if !listed {
+			if !listed || place >= testsize.Pick(4, len(drawn)) {
 				return
 			}
 			mu.Lock()
