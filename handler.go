@@ -175,8 +175,29 @@ func (h Handler) Ignoring(eventTypes ...string) Handler {
 	return Handler{typed.Seal(d)}
 }
 
+// Run is the payload of the messages that [Handler.Cron] enqueues.
+type Run struct {
+	// At is the time of the schedule, in UTC. The message may be handled later.
+	At time.Time `json:"at"`
+}
+
+// Cron returns a Handler whose worker enqueues a [Run] on its topic at each time of an expression, such as "0 3 * * *" or
+// "@daily". timeZone is a name such as "Europe/Berlin", or empty for UTC. Each time gets one message, however many workers there
+// are. After an absence, only the newest time does. A topic has one schedule, and all of its handlers get the runs.
+//
+// Runs do not overlap. One that fails does not block the later ones, and one that has not begun expires when there is a newer one.
+func (h Handler) Cron(expression, timeZone string) Handler {
+	d, _ := typed.Open(h)
+	d.Schedules = append(slices.Clip(d.Schedules), relay.Schedule{Cron: expression, TimeZone: timeZone})
+	return Handler{typed.Seal(d)}
+}
+
 func (t *Topic[T]) define(kind typed.Kind, name string, options []HandlerOptions) typed.Definition {
 	d := typed.Definition{Kind: kind, Name: name, Topic: t.shared, Type: t.event.Type}
+	d.Decode = func(m outbox.Message) error {
+		_, err := t.Decode(m)
+		return err
+	}
 	for _, o := range options {
 		d.Options = append(d.Options, typed.Options(o))
 	}

@@ -174,6 +174,7 @@ func (w *Worker) newRelay(pool *pgxpool.Pool) (*relay.Relay, error) {
 	o := w.options
 	return pgrelay.New(pool, w.plan.Schema, relay.Config{
 		Routes:          w.plan.Routes,
+		Schedules:       w.plan.Schedules,
 		Logger:          o.Logger,
 		Lease:           o.Lease,
 		Drain:           o.Drain,

@@ -7,11 +7,11 @@ import (
 )
 
 // A message whose turn has come in its line may still have to wait: for a left call of this relay, or for a retried message
-// in its key's other line. The worker then postpones it outside the send queues, and offers it again after each settle.
+// or a schedule's run in its key's other line. The worker then postpones it outside the send queues, and offers it again after each settle.
 
 // mustPostpone reports whether the message must wait like that. Requires route.mu.
 func (w *worker) mustPostpone(it *item) bool {
-	return (!it.turn.free && w.order.awaitsCall(it.key)) || w.order.followsRetried(it) || w.r.left.delays(it)
+	return (!it.turn.free && w.order.awaitsCall(it.key)) || w.order.followsRetried(it) || w.wouldOverlapRun(it) || w.r.left.delays(it)
 }
 
 // offerPostponed offers the postponed messages again. It blocks those whose key is still closed, and awaits no call any more.
@@ -75,9 +75,14 @@ func (o *keyOrder) followsRetried(it *item) bool {
 	if !isRetried(it.delivery) {
 		return false
 	}
-	other := o.free[it.key]
-	if it.turn.free {
-		other = o.heads[it.key]
-	}
+	other := o.otherHead(it)
 	return other != nil && isRetried(other.delivery) && other.delivery.Arrival < it.delivery.Arrival
+}
+
+// otherHead returns the head of the other line of the message's key, or nil.
+func (o *keyOrder) otherHead(it *item) *item {
+	if it.turn.free {
+		return o.heads[it.key]
+	}
+	return o.free[it.key]
 }

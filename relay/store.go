@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/db/schedules"
 	"github.com/postrider/postrider/internal/db/timers"
 )
 
@@ -49,6 +50,8 @@ type Store interface {
 	Coverage() coverage.Tables
 	// Timers returns what fires the due timers. It does no I/O.
 	Timers() timers.Firer
+	// Schedules returns the table of schedules. It does no I/O.
+	Schedules() schedules.Table
 	// Clean deletes some of the messages whose retention has passed. It uses short transactions,
 	// and enqueueing never waits for them. It returns the numbers of deleted messages, even with
 	// an error. All fields of keep must be set: Clean does not fill in defaults. Several relays may

@@ -88,6 +88,10 @@ type Definition struct {
 	Options []Options
 	Ignored []string // types of its topic
 
+	Schedules []relay.Schedule // without their topic and type
+	// Decode returns why a message does not fit the payload's type, or nil. It is nil for a Route.
+	Decode func(outbox.Message) error
+
 	// IsGiveUp means that Func is the give-up function of another Definition. Kind says which transaction it takes.
 	IsGiveUp bool
 

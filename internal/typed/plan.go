@@ -32,6 +32,7 @@ type Settings struct {
 type Plan struct {
 	Schema    pgstore.Schema
 	Routes    []relay.Route
+	Schedules []relay.Schedule
 	Consumers []Consumer
 }
 
@@ -62,6 +63,8 @@ func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
 			return Plan{}, fmt.Errorf("handler %q: From does not apply to Route, which reads the outbox", d.Name)
 		case d.Kind == Route && len(d.Ignored) > 0:
 			return Plan{}, fmt.Errorf("handler %q: Ignoring does not apply to Route, which gets all types", d.Name)
+		case d.Kind == Route && len(d.Schedules) > 0:
+			return Plan{}, fmt.Errorf("handler %q: Cron does not apply to Route, which has no topic of its own: use Publish", d.Name)
 		case d.Kind == Route:
 			plan.Routes = append(plan.Routes, d.Route)
 		case d.IsGiveUp:
@@ -73,10 +76,11 @@ func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
 	ofTopics = append(ofTopics, giveUps...)
 	schema, schemaErr := schemaOf(ofTopics)
 	groups, groupErr := groupsOf(ofTopics)
-	if err := errors.Join(schemaErr, groupErr, checkConsumers(groups)); err != nil {
+	schedules, scheduleErr := schedulesOf(ofTopics)
+	if err := errors.Join(schemaErr, groupErr, scheduleErr, checkConsumers(groups)); err != nil {
 		return Plan{}, err
 	}
-	plan.Schema = schema
+	plan.Schema, plan.Schedules = schema, schedules
 	settings.Logger = cmp.Or(settings.Logger, slog.Default())
 	for _, g := range groups {
 		h := handler{group: g, settings: settings, store: pgstore.Inbox{DB: settings.DB, Schema: schema}}

@@ -27,6 +27,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/schedules"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
@@ -59,6 +60,7 @@ type Store struct {
 	inbox         map[inboxKey]*Tx // which transaction recorded a message
 	locks         map[string]*Tx   // by key, the transaction that has the lock
 	timers        timerTable
+	schedules     map[string]schedules.Row // by topic
 	replayCount   int64
 	changed       chan struct{} // closed and replaced when there may be more to receive
 
@@ -88,6 +90,7 @@ func New(options Options) *Store {
 		timers:  timerTable{rows: make(map[timers.Name]*timerRow)},
 		changed: make(chan struct{}),
 
+		schedules:     make(map[string]schedules.Row),
 		shardCoverage: make([]string, options.Shards),
 
 		members: make(map[string]member),

@@ -29,7 +29,7 @@ const (
 
 var (
 	corePackages = []string{"outbox", "relay", "inbox", "admin", "source", "clients/go"}
-	coreModules  = []string{"github.com/google/uuid", "golang.org/x"}
+	coreModules  = []string{"github.com/google/uuid", "github.com/hashicorp/cronexpr", "golang.org/x"}
 
 	// Each subfolder of these is an adapter of its own.
 	adapterFamilies = []string{"store", "source", "broker", "inbox"}
@@ -118,7 +118,7 @@ func whyNotInLayer(from, imported string) string {
 	path, ours := below(imported)
 	if !ours {
 		if fromLayer == core && isModule(imported) && !withinAny(imported, coreModules...) {
-			return "the core needs no modules but " + strings.Join(coreModules, " and ")
+			return "the core needs no modules but " + strings.Join(coreModules, ", ")
 		}
 		return ""
 	}

@@ -1,0 +1,151 @@
+// Package cron reads cron expressions, and computes their times in a time zone.
+package cron
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	_ "time/tzdata" // images often have no zone files
+
+	"github.com/hashicorp/cronexpr"
+)
+
+const example = `minute, hour, day of month, month and day of week, such as "0 3 * * *" for 03:00 each day`
+
+// The number of fields, and the places of two of them.
+const (
+	fieldCount   = 5
+	hourField    = 1
+	weekdayField = 4
+)
+
+var shorthands = map[string]string{
+	"@hourly":   "0 * * * *",
+	"@daily":    "0 0 * * *",
+	"@midnight": "0 0 * * *",
+	"@weekly":   "0 0 * * 0",
+	"@monthly":  "0 0 1 * *",
+	"@yearly":   "0 0 1 1 *",
+	"@annually": "0 0 1 1 *",
+}
+
+// origin is just before a Sunday, the first of January. After it, the values of each field come in their order.
+var origin = time.Date(2022, time.December, 31, 23, 59, 59, 0, time.UTC)
+
+// Schedule is an expression in a time zone. It is safe for concurrent use.
+type Schedule struct {
+	Expression
+	Zone *time.Location
+}
+
+// Expression is a cron expression that has times.
+type Expression struct {
+	// Text is the expression as it was written, with single spaces.
+	Text string
+
+	parsed    cronexpr.Expression
+	everyHour bool
+}
+
+// Parse reads an expression and the name of a zone. The error has the problems of both.
+func Parse(expression, zone string) (Schedule, error) {
+	e, expressionErr := ParseExpression(expression)
+	z, zoneErr := LoadZone(zone)
+	return Schedule{e, z}, errors.Join(expressionErr, zoneErr)
+}
+
+// LoadZone returns a zone of the IANA database. The default is UTC.
+func LoadZone(name string) (*time.Location, error) {
+	zone, err := time.LoadLocation(name)
+	if err != nil || name == "Local" || name == "localtime" { // each machine has its own
+		return nil, fmt.Errorf(`time zone %q is unknown: use a name of the IANA database, such as "Europe/Berlin" or "UTC"`, name)
+	}
+	return zone, nil
+}
+
+// ParseExpression reads five fields, or a shorthand such as @daily.
+func ParseExpression(text string) (Expression, error) {
+	e, err := parse(strings.Join(strings.Fields(text), " "))
+	if err != nil {
+		return Expression{}, fmt.Errorf("cron expression %q: %w", text, err)
+	}
+	return e, nil
+}
+
+func parse(text string) (Expression, error) {
+	fields := strings.Fields(cmp.Or(shorthands[text], strings.ToLower(text)))
+	switch {
+	case strings.Contains(text, "TZ="):
+		return Expression{}, errors.New("it names a time zone: give that as the schedule's time zone instead")
+	case len(fields) > fieldCount:
+		return Expression{}, fmt.Errorf("it has %d fields: leave out seconds and years, and write %s", len(fields), example)
+	case len(fields) < fieldCount || strings.Contains(strings.Join(fields, ""), "@"):
+		return Expression{}, fmt.Errorf("it needs 5 fields: %s", example)
+	}
+	if _, err := cronexpr.Parse(strings.Join(fields, " ")); err != nil {
+		return Expression{}, fmt.Errorf("%w: the fields are minute (0-59), hour (0-23), day of month (1-31), month (1-12) and "+
+			"day of week (0-7), and a step must fit into its field", err)
+	}
+	var err error
+	if fields[weekdayField], err = plainWeekdays(fields[weekdayField]); err != nil {
+		return Expression{}, err
+	}
+	if err := checkRanges(fields); err != nil {
+		return Expression{}, err
+	}
+	parsed := cronexpr.MustParse(strings.Join(fields, " "))
+	if parsed.Next(origin).IsZero() {
+		return Expression{}, errors.New("it has no time: choose a day that its months have, or L for the last day of each")
+	}
+	return Expression{Text: text, parsed: *parsed, everyHour: fields[hourField] == "*"}, nil
+}
+
+var (
+	leadingZero = regexp.MustCompile(`(^|[,-])0(\d)`)
+	sunday      = regexp.MustCompile(`^(0|7|sun|sunday)$`)
+	span        = regexp.MustCompile(`^(\w+)-(\w+)(/\d+)?$`)
+)
+
+// plainWeekdays rewrites what the library would misread. It takes 01 for Sunday, and leaves Sunday out of 5-7.
+func plainWeekdays(field string) (string, error) {
+	entries := strings.Split(leadingZero.ReplaceAllString(field, "$1$2"), ",")
+	for i, entry := range entries {
+		m := span.FindStringSubmatch(entry)
+		if m == nil || !sunday.MatchString(m[2]) {
+			continue
+		}
+		first, last, step := m[1], m[2], m[3]
+		switch {
+		case step != "":
+			return "", fmt.Errorf("the range %s has a step, and ends on Sunday: list its days, as in 1,3,5,7", entry)
+		case first == last:
+			entries[i] = first
+		default:
+			entries[i] = first + "-6,0"
+		}
+	}
+	return strings.Join(entries, ","), nil
+}
+
+// checkRanges refuses a range such as 22-2, in which the library would find no value.
+func checkRanges(fields []string) error {
+	for place, field := range fields {
+		for entry := range strings.SplitSeq(field, ",") {
+			if m := span.FindStringSubmatch(entry); m != nil && firstTime(place, m[1]).After(firstTime(place, m[2])) {
+				return fmt.Errorf("the range %s runs backwards: split it in two, as in 22-23,0-2", entry)
+			}
+		}
+	}
+	return nil
+}
+
+// firstTime returns the first time after origin at which a field has a value.
+func firstTime(place int, value string) time.Time {
+	fields := slices.Repeat([]string{"*"}, fieldCount)
+	fields[place] = value
+	return cronexpr.MustParse(strings.Join(fields, " ")).Next(origin)
+}

@@ -1,0 +1,72 @@
+package relay
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/outbox"
+)
+
+// The runs of a schedule must neither pile up nor overlap. A route needs no expression for that, so it works also in a relay
+// without the schedule. A run is superseded only by one that is known to exist, and never by the clock: the next time
+// may get no run, because the schedule was removed or changed.
+
+const supersededError = "the schedule had a newer run before this one began"
+
+// newestRuns has the time of each topic's newest run that the relay has received, or that the store has named. It is safe for
+// concurrent use.
+type newestRuns struct {
+	mu sync.Mutex
+	at map[string]time.Time
+}
+
+// note records a run, and returns the time of the newest one.
+func (n *newestRuns) note(topic string, at time.Time) (newest time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.at == nil {
+		n.at = map[string]time.Time{}
+	}
+	if at.After(n.at[topic]) {
+		n.at[topic] = at
+	}
+	return n.at[topic]
+}
+
+// noteRun looks at a message that has come in. Requires route.mu.
+func (w *worker) noteRun(d *Delivery) {
+	at, isRun := schedules.TimeOf(&d.Message)
+	if !isRun {
+		return
+	}
+	w.r.relay.schedules.newest.note(d.Message.Topic, at)
+	if _, known := w.firstRuns[d.Message.Topic]; !known && d.State == outbox.StatePending && d.Place != PlaceNone {
+		w.firstRuns[d.Message.Topic] = d.Seq
+	}
+}
+
+// isSuperseded reports whether the message is a run that has not begun, and has a successor. A run that has begun keeps
+// all its attempts, so a job that always fails or crashes ends as failed. Requires route.mu.
+func (w *worker) isSuperseded(it *item) bool {
+	d := it.delivery
+	at, isRun := schedules.TimeOf(&d.Message)
+	if !isRun {
+		return false
+	}
+	hasBegun := d.Attempts > 0 || d.wasInterrupted() || it.failure != nil
+	mayHaveCrashed := w.lease.Deaths() > 0 && w.firstRuns[d.Message.Topic] == d.Seq
+	isAskedFor := d.Retried || d.Message.Replay != 0 // Retried is also true after a snooze
+	return !hasBegun && !mayHaveCrashed && !isAskedFor && w.r.relay.schedules.newest.note(d.Message.Topic, at).After(at)
+}
+
+// wouldOverlapRun reports whether the message is a run, and one in its key's other line has its turn. An operator has then
+// retried or replayed one of the two. Requires route.mu.
+func (w *worker) wouldOverlapRun(it *item) bool {
+	if !schedules.IsRun(&it.delivery.Message) {
+		return false
+	}
+	other := w.order.otherHead(it)
+	return other != nil && schedules.IsRun(&other.delivery.Message) && !slices.Contains(w.postponed, other)
+}
