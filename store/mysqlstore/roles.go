@@ -34,7 +34,7 @@ type role struct {
 
 func (r Roles) list() []role {
 	const (
-		relayTables  = "meta outbox counter log cursor parked member route receipt timer"
+		relayTables  = "meta outbox counter log cursor parked member route receipt timer cron"
 		dataTables   = relayTables + " audit audit_part inbox"
 		timerColumns = "message_key, topic, type, id, payload, content_type, headers, not_before, latest, expires"
 		lockRows     = "SELECT, INSERT, UPDATE"
@@ -52,11 +52,11 @@ func (r Roles) list() []role {
 		{cmp.Or(r.Relay, "postrider_relay"), "A relay numbers and reads messages, keeps its state, and deletes what is old.", []grant{
 			{"SELECT", relayTables},
 			{"SELECT (route, action, at)", "audit"}, // to tell a removed route from a deleted cursor
-			{"INSERT", "counter log cursor parked member receipt"},
-			{"UPDATE", "meta counter cursor parked member"}, // MySQL needs it to lock a row of meta
+			{"INSERT", "counter log cursor parked member receipt cron"},
+			{"UPDATE", "meta counter cursor parked member cron"}, // MySQL needs it to lock a row of meta
 			{"DELETE", "outbox log parked member receipt timer"},
 			{"UPDATE (retry_at, error)", "timer"},
-			enqueueGrant, // to fire timers
+			enqueueGrant, // for timers and the runs of schedules
 		}},
 		{cmp.Or(r.Viewer, "postrider_viewer"), "A viewer looks at everything.", []grant{{"SELECT", dataTables}}},
 		{cmp.Or(r.Operator, "postrider_operator"), "An operator also numbers, changes and erases messages, and acts on routes.", []grant{
@@ -87,7 +87,7 @@ UPDATE %spostrider_meta SET value = -1 WHERE name = 'shards' AND value <> %d;
 // shards must be the number that the tables have. 0 means 4. With a wrong number, the
 // script's first statement fails.
 //
-// The script also creates the timers table, if no migration has done so.
+// The script also creates the tables of timers and schedules, if no migration has done so.
 func RolesScript(database string, shards int, roles Roles) (string, error) {
 	list := roles.list()
 	if err := errors.Join(Options{Shards: shards}.check(), checkScriptNames(database, list)); err != nil {
@@ -106,7 +106,9 @@ func RolesScript(database string, shards int, roles Roles) (string, error) {
 		fmt.Fprintf(&logs, " log_%d", shard)
 	}
 	fmt.Fprintf(&script, beginRolesSQL, database, shards)
-	script.WriteString(createTimersScript(h, database))
+	for _, t := range laterTables {
+		script.WriteString(t.rolesScript(h, database))
+	}
 	for _, r := range list {
 		fmt.Fprintf(&script, "\n-- %s\nCREATE ROLE IF NOT EXISTS `%s`;\n", r.purpose, r.name)
 		for _, g := range r.grants {

@@ -3,6 +3,7 @@ package mysqlstore
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,7 +48,7 @@ func Script(from, shards int) (string, error) {
 	}
 	shards = cmp.Or(shards, defaultShards)
 	return h.Script(from, func() string {
-		return surveyScript(h, from, strconv.Itoa(shards)) + stopSQL + timersFirstScript(h) + migrationScript(h, from, shards) + endScript(h)
+		return surveyScript(h, from, strconv.Itoa(shards)) + stopSQL + laterTablesScript(h) + migrationScript(h, from, shards) + endScript(h)
 	})
 }
 
@@ -148,8 +149,8 @@ func surveyScript(h migration.History, from int, shards string) string {
 	expected := "SELECT CONCAT('postrider_log_', n) AS name, 1 AS since FROM shard"
 	for i := range h {
 		for _, table := range tablesOf(h[i:i+1], 0) {
-			// The catalog hides postrider_timer from roles that are older than the table.
-			if table != "postrider_timer" {
+			// The catalog hides a later table from roles that are older than it.
+			if !slices.ContainsFunc(laterTables, func(t laterTable) bool { return t.fullName() == table }) {
 				expected += fmt.Sprintf("\n\tUNION ALL SELECT '%s', %d", table, i+1)
 			}
 			if !strings.HasSuffix(table, "_lock") {

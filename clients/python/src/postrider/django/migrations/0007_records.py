@@ -2,5 +2,5 @@ from postrider.django._migration import Upgrade
 
 
 class Migration(Upgrade):
-    versions = {"postgresql": 20, "mysql": 4, "sqlite": 10}
+    versions = {"postgresql": 21, "mysql": 5, "sqlite": 11}
     dependencies = [("postrider", "0006_wake")]
