@@ -156,6 +156,9 @@ func TestARelayAsksNothingUntilATimeComes(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		f.wantRuns("00:20")
+		if len(f.log.with("count=100 next_topic=cleanup next_time=2000-01-01T00:20:00Z time_zone=UTC")) != 1 {
+			t.Errorf("the log is %q", f.log.with(""))
+		}
 		if f.latest > 100*time.Millisecond {
 			t.Errorf("the run began %v late", f.latest)
 		}
