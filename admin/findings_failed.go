@@ -117,7 +117,7 @@ func (r routeCheck) oldestWaits(c StateCount) phrase.Sentence {
 	return phrase.Figure(phrase.Choose(c.Count, "It", "The oldest") + " has been waiting for " + r.age(c.Oldest) + ".")
 }
 
-// expired is never Bad, because the application has asked for the expiry.
+// expired is never Bad, because the application has asked for the expiry, or a newer run does the work.
 func (r routeCheck) expired() []Finding {
 	c := r.parked(outbox.StateExpired)
 	if c.Recent == 0 {
@@ -128,7 +128,7 @@ func (r routeCheck) expired() []Finding {
 		f.Title = "at least " + f.Title
 	}
 	f.describe(phrase.Figure("The "+r.sender()+" found the latest "+r.age(c.LastAt)+" ago."), phrase.Fact("It finds them when their turn comes, so a backlog can hold more."),
-		phrase.Fact("An expired message was not sent before the expiry time that the application gave it, and will not be sent automatically."))
+		phrase.Fact("An expired message was not sent before its expiry time, or before its schedule's next run, and will not be sent automatically."))
 	f.advise(
 		r.command("list", "--state expired", "shows the expired messages"),
 		r.command("retry", "--state expired", "only if they are still useful: sends every stored expired message of the route, also those that expired over an hour ago"))

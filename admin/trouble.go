@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/schedules"
 )
 
 // Trouble is an ongoing series of errors that a relay reports about a route. The errors come
@@ -97,6 +98,9 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		Backlogs   []Backlog `json:"backlogs"`
 		Timers     string    `json:"timers"`
 		TimerError string    `json:"timer_error"`
+
+		Schedules     []schedules.Report `json:"schedules"`
+		ScheduleError string             `json:"schedule_error"`
 	}
 	if json.Unmarshal(report, &r) != nil {
 		return
@@ -127,6 +131,7 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 	for i := range s.Relays {
 		if relay := &s.Relays[i]; relay.Owner == owner {
 			relay.Timers, relay.TimerError = r.Timers, r.TimerError
+			relay.Schedules, relay.ScheduleError = r.Schedules, r.ScheduleError
 		}
 	}
 }

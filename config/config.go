@@ -76,6 +76,8 @@ type Config struct {
 	// Routes are the routes in the order of the file. They can only be empty if
 	// Input.Routes is false.
 	Routes []Route
+	// Schedules are the schedules in the order of the file, one for each topic. In a fleet, each database gets their runs.
+	Schedules []relay.Schedule
 	// Warnings are problems that do not stop anything. An example is a variable whose name
 	// is nearly that of a setting.
 	Warnings []Problem

@@ -93,6 +93,7 @@ routes:
     fair_queue: false
     continue: default
     publish_timeout: 3s
+schedules: [{topic: cleanup, cron: "0 3 * * *", time_zone: Europe/Berlin, type: nightly}]
 `
 
 func TestEverySettingOfTheFile(t *testing.T) {
@@ -130,6 +131,7 @@ func TestEverySettingOfTheFile(t *testing.T) {
 			}},
 			LargePayloads: LargePayloads{To: "s3://shop/large", Above: 1 << 20, Keep: relay.Keep}, At: "postrider.yaml:38:5",
 		}},
+		Schedules: []relay.Schedule{{Topic: "cleanup", Cron: "0 3 * * *", TimeZone: "Europe/Berlin", Type: "nightly"}},
 	}
 	if diff := cmp.Diff(want, c, samePrefix, cmp.AllowUnexported(Database{}, Secret{})); diff != "" {
 		t.Error(diff)

@@ -143,7 +143,22 @@ func (f *file) syntax(err error, data []byte) {
 			what += " " + bad.ContextMsg + " that begins in line " + strconv.Itoa(bad.ContextMark.Line)
 		}
 	}
-	f.problems.add(at, "", "YAML syntax: "+what, syntaxAdvice)
+	mend := syntaxAdvice
+	if m := unquotedCron.FindSubmatch(lineOf(data, at.line)); m != nil {
+		what = "a cron expression that starts with " + string(m[1]) + " needs quotes"
+		mend = `put it in quotes, as in cron: "*/5 * * * *" or cron: "@daily"`
+	}
+	f.problems.add(at, "", "YAML syntax: "+what, mend)
+}
+
+// lineOf returns the line with this number, which counts from 1, or nil.
+func lineOf(data []byte, number int) []byte {
+	for line := range bytes.Lines(data) {
+		if number--; number == 0 {
+			return line
+		}
+	}
+	return nil
 }
 
 // falseBlank reports characters that look like a blank or are invisible, but that YAML does

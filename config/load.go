@@ -196,6 +196,7 @@ func (l *loader) readFile(c *Config) {
 	top = append(top,
 		field{key: "databases", node: func(n *yaml.Node, _ string) { l.named = n }},
 		field{key: "routes", node: func(n *yaml.Node, _ string) { l.list = n }},
+		field{key: "schedules", node: func(n *yaml.Node, setting string) { c.Schedules = l.schedules(n, setting) }},
 	)
 	f.mapping(root, "", top)
 }

@@ -35,6 +35,7 @@ var formats = template.FuncMap{
 	"words":       commandWords,
 	"count":       count,
 	"byRoute":     adminview.ByRoute,
+	"schedules":   adminview.Schedules,
 	"noun":        adminview.Noun,
 	"handle":      handle,
 	"plural":      plural,

@@ -274,6 +274,7 @@ components:
         unrouted: {type: array, items: {$ref: "#/components/schemas/Unrouted"}}
         stored: {$ref: "#/components/schemas/Stored"}
         timers: {$ref: "#/components/schemas/TimerStatus"}
+        schedules: {type: array, items: {$ref: "#/components/schemas/Schedule"}}
         captured: {type: array, items: {$ref: "#/components/schemas/CapturedTable"}}
         slots: {type: array, items: {$ref: "#/components/schemas/Slot"}}
         log: {type: array, items: {$ref: "#/components/schemas/LogProblem"}}
@@ -435,6 +436,17 @@ components:
         expires_at: {type: string, format: date-time}
         timers: {type: string, description: "firing, behind, denied or failing. Absent if the relay fires no timers"}
         timer_error: {type: string}
+        schedule_error: {type: string, description: "Why the relay fails to enqueue the runs of its schedules"}
+    Schedule:
+      type: object
+      required: [topic, cron, time_zone, relays]
+      properties:
+        topic: {type: string}
+        cron: {type: string}
+        time_zone: {type: string}
+        last_run_at: {type: string, format: date-time, description: "The time for which the newest run was enqueued. Absent before the first run"}
+        next_run_at: {type: string, format: date-time, description: "The first time that has no run yet. It is in the past if the schedule is overdue"}
+        relays: {type: array, items: {type: string}, description: "The running relays that have the schedule"}
     CapturedTable:
       type: object
       required: [table, topic, key, columns]

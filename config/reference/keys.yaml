@@ -223,6 +223,23 @@ telemetry:
     default: '`info`'
     description: Lowest level that is logged.
 
+schedules:
+  - key: schedules.topic
+    default: required
+    values: a topic
+    description: The topic and the key of the runs. A topic can have only one schedule.
+  - key: schedules.cron
+    default: required
+    values: five fields, or a shorthand such as `"@daily"`
+    description: Minute, hour, day of month, month and day of week. Put it in quotes.
+  - key: schedules.time_zone
+    default: '`UTC`'
+    values: a name of the IANA database, such as `Europe/Berlin`
+    description: The zone of those times.
+  - key: schedules.type
+    values: text
+    description: The event type of the runs.
+
 dashboard:
   - key: dashboard.http
     default: '`127.0.0.1:8090`'

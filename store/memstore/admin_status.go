@@ -20,6 +20,7 @@ import (
 func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	status, err := a.status(ctx, o)
 	if err == nil {
+		timerstatus.AddSchedules(ctx, a.store.Schedules().Read, o, &status)
 		timerstatus.Add(ctx, a.TimerTable(), o, &status)
 	}
 	return status, err

@@ -32,6 +32,7 @@ func Examples() []Example {
 		sharedExamples(),
 		storeExamples(),
 		timerExamples(),
+		scheduleExamples(),
 		handlerExamples(),
 	)
 }

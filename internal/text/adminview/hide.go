@@ -65,6 +65,7 @@ func HideInStatus(s *admin.Status) {
 	s.Timers.FirstBroken.Error = Hide(s.Timers.FirstBroken.Error) // a trigger's error can quote the timer's payload
 	for i := range s.Relays {
 		s.Relays[i].TimerError = Hide(s.Relays[i].TimerError)
+		s.Relays[i].ScheduleError = Hide(s.Relays[i].ScheduleError)
 	}
 	for i := range s.Routes {
 		r := &s.Routes[i]

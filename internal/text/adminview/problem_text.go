@@ -96,8 +96,8 @@ func (p Problem) sender() string {
 // error. With Parts, it returns the sentences that they share. It may be empty, and is not escaped.
 func (p Problem) Detail() string {
 	all := p.sharedSentences()
-	if p.OverdueTimers != nil {
-		all = append(all, phrase.Fact(phrase.Capital(p.OverdueTimers.Title)+"."))
+	for _, overdue := range p.Overdue {
+		all = append(all, phrase.Fact(phrase.Capital(overdue.Title)+"."))
 	}
 	if p.NoRelay && !p.Since.IsZero() && p.status != nil {
 		all = append(all, phrase.Fact("A "+p.sender()+" was last seen "+admin.Short(admin.Age(p.Since, p.status.At))+" ago."))

@@ -45,6 +45,9 @@ dashboard:
   #proxies: [10.0.0.7]
   #operators: [anna]         # the other users are viewers
 
+# Recurring messages. Keep the quotes around cron.
+#schedules: [{topic: cleanup, cron: "0 3 * * *", time_zone: Europe/Berlin, type: nightly}]
+
 routes:
   - name: orders             # keep it: progress is stored under this name
     topics: [orders, "billing.*"]

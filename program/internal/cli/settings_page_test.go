@@ -103,7 +103,19 @@ func (r row) file(value string) string {
 		}
 		entry += "}]"
 	}
-	if len(r.names) == 1 {
+	sub, ofSchedule := strings.CutPrefix(r.key(), "schedules.")
+	if ofSchedule { // a list beside the routes, whose entries need a topic and an expression
+		keys := map[string]string{"topic": "a", "cron": "'@daily'"}
+		if value != "" {
+			keys[sub] = value
+		}
+		entry = "schedules: [{"
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			entry += key + ": " + keys[key] + ", "
+		}
+		entry += "}]"
+	}
+	if len(r.names) == 1 && !ofSchedule {
 		return "database: postgres://h/d\nroutes:\n- {name: r, topics: [a], to: sqs://q, " + entry + "}\n"
 	}
 	return entry + "\ndatabase: postgres://h/d\nroutes: [{name: r, topics: [a], to: sqs://q}]\n"
@@ -232,7 +244,7 @@ func TestSampleFile(t *testing.T) {
 	for _, r := range settings {
 		key := r.key()[strings.LastIndex(r.key(), ".")+1:]
 		before := `^[ #-]*(\{)?`
-		if section, _, _ := strings.Cut(r.key(), "."); section == "large_payloads" || section == "wal" || section == "consumers" { // they stand in one line
+		if section, _, _ := strings.Cut(r.key(), "."); slices.Contains([]string{"large_payloads", "wal", "consumers", "schedules"}, section) { // they stand in one line
 			before = `^ *#` + section + `: \[?\{(.*, )?`
 		}
 		if key != "" && !regexp.MustCompile(`(?m)`+before+key+`: `).MatchString(sample) {

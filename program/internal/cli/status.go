@@ -29,7 +29,7 @@ type statusCommand struct {
 }
 
 func (*statusCommand) Help() string {
-	return `Lists problems first, causes before effects, each with what to do. ERROR needs action, LATE is a backlog that is catching up, and NOTE is information. Then it shows each route's backlog, failures and relays, followed by the largest backlogs of keys and tenants, the main causes of failures, and blocked keys.
+	return `Lists problems first, causes before effects, each with what to do. ERROR needs action, LATE is a backlog that is catching up, and NOTE is information. Then it shows each route's backlog, failures and relays, followed by the schedules, the largest backlogs of keys and tenants, the main causes of failures, and blocked keys.
 
 BACKLOG counts the messages that should be sent and are not: pending, retrying, blocked, and scheduled ones that are due. ~ marks an estimate, and + means at least. If relays work on a backlog, status samples again after 2 seconds, and reports the trend and the time left.
 
@@ -124,7 +124,7 @@ func (o *office) printStatus(s *admin.Status, problems []adminview.Problem) erro
 	if err := o.p.printVerdicts(lines...); err != nil || len(s.Routes) == 0 {
 		return err
 	}
-	return o.printRoutes(s, problems)
+	return cmp.Or(o.printRoutes(s, problems), o.printSchedules(s))
 }
 
 // nouns returns what the user calls the routes, and the processes that serve them.

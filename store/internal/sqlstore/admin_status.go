@@ -59,6 +59,7 @@ func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status
 	if err != nil {
 		return admin.Status{}, a.db.errorf("read the routes' state: %w", err)
 	}
+	timerstatus.AddSchedules(ctx, a.db.readSchedules, o, &r.status)
 	timerstatus.Add(ctx, a.TimerTable(), o, &r.status)
 	return r.status, nil
 }

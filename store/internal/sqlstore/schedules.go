@@ -32,8 +32,14 @@ func (s *Store) Schedules() schedules.Table { return scheduleTable{s} }
 // scheduleTable implements schedules.Table.
 type scheduleTable struct{ store *Store }
 
-func (t scheduleTable) Read(ctx context.Context) (all []schedules.Row, now time.Time, err error) {
-	all, err = collect(ctx, t.store.reads, func(scan func(...any) error, row *schedules.Row) error {
+func (t scheduleTable) Read(ctx context.Context) ([]schedules.Row, time.Time, error) {
+	all, now, err := t.store.reads.readSchedules(ctx)
+	return all, now, t.wrap("read the schedules", err)
+}
+
+// readSchedules is also for Admin, which has no Store.
+func (p pool) readSchedules(ctx context.Context) (all []schedules.Row, now time.Time, err error) {
+	all, err = collect(ctx, p, func(scan func(...any) error, row *schedules.Row) error {
 		var id []byte
 		var at, reached, lastRun sql.NullInt64
 		err := scan(&at, &row.Topic, &id, &row.Cron, &row.TimeZone, &row.Route, &reached, &lastRun)
@@ -42,7 +48,7 @@ func (t scheduleTable) Read(ctx context.Context) (all []schedules.Row, now time.
 		return err
 	}, readSchedulesSQL)
 	if err != nil || all[0].Topic == "" {
-		return nil, now, t.wrap("read the schedules", err)
+		return nil, now, err
 	}
 	return all, now, nil
 }

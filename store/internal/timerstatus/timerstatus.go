@@ -1,13 +1,15 @@
-// Package timerstatus adds a store's timers to its admin.Status.
+// Package timerstatus adds a store's timers and schedules to its admin.Status.
 package timerstatus
 
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/schedules"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/clean"
 )
@@ -38,6 +40,21 @@ func Add(ctx context.Context, table timers.Table[admin.Entry], o admin.StatusOpt
 	default:
 		s.Unknown = append(s.Unknown, admin.FigureTimers)
 		s.Timers.Error = clean.Cut(err.Error(), longestError)
+	}
+}
+
+// AddSchedules fills in s.Schedules. Call it where Add is called. An error leaves them empty, because a role that only
+// monitors may lack the privilege. A relay that has the same error reports it.
+func AddSchedules(ctx context.Context, read func(context.Context) ([]schedules.Row, time.Time, error), o admin.StatusOptions, s *admin.Status) {
+	if o.RoutesOnly || contract.IsWithoutTimers(ctx) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeLimit(ctx))
+	defer cancel()
+	if rows, _, err := read(ctx); err == nil {
+		s.AddSchedules(rows)
+	} else if ctx.Err() != nil && !slices.Contains(s.Unknown, admin.FigureProblems) {
+		s.Unknown = append(s.Unknown, admin.FigureProblems)
 	}
 }
 
