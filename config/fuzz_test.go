@@ -141,6 +141,17 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 	if routes != nil {
 		top["routes"] = routes
 	}
+	var schedules []any
+	for _, s := range c.Schedules {
+		schedule := map[string]any{"topic": plain(s.Topic), "cron": s.Cron, "time_zone": s.TimeZone}
+		if s.Type != "" {
+			schedule["type"] = plain(s.Type)
+		}
+		schedules = append(schedules, schedule)
+	}
+	if schedules != nil {
+		top["schedules"] = schedules
+	}
 	data, err := yaml.Dump(top)
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/jackc/pgx/v5/stdlib" // for deployment
+
 	"github.com/postrider/postrider/test/internal/deployment"
 	"github.com/postrider/postrider/test/internal/programs"
 )
