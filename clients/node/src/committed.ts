@@ -7,7 +7,7 @@ import type { Event } from './events.js';
 import { codes, type MysqlDriver, mysqlDriverOf } from './mysql-drivers.js';
 
 /** The positions of routes go too, because they refer to the messages. */
-const dataTable = /^(log_\d+|outbox|parked|receipt|inbox|timer|cursor|gap|mark)$/;
+const dataTable = /^(log_\d+|outbox|parked|receipt|inbox|timer|cron|cursor|gap|mark)$/;
 
 /** Postrider's tables in one database. Their names have no schema or prefix. */
 interface Tables {
@@ -57,6 +57,8 @@ function postgresTables(db: object, options: Options): Tables {
 const isOurs = `CASE
   WHEN relname = 'inbox'
     THEN EXISTS (SELECT FROM pg_catalog.pg_proc WHERE pronamespace = n.oid AND proname = 'inbox_record')
+  WHEN relname = 'cron'
+    THEN EXISTS (SELECT FROM pg_catalog.pg_proc WHERE pronamespace = n.oid AND proname = 'cron_enqueue')
   WHEN relname IN ('parked', 'receipt', 'cursor', 'gap', 'mark', 'member') THEN payload.oid IS NOT NULL
   WHEN relname ~ '^(log_[0-9]+|timer)$'
     THEN EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND atttypid = payload.oid) END`;

@@ -27,6 +27,8 @@ export function once<Tx extends Transaction, M extends { id: string }>(
   async function run(): Promise<boolean> {
     if (options && 'giveUp' in options)
       refuse('once has no option giveUp, because only a worker gives messages up: run the handler with work');
+    if (options && 'cron' in options)
+      refuse('once has no option cron, because only a worker enqueues runs: run the handler with work');
     const fresh = await onceEach(tx, nameOf(consumer), [uuid(message?.id)], () => handler(tx, message), options);
     return fresh.length > 0;
   }

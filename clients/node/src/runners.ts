@@ -1,5 +1,6 @@
 // Checks the handlers that `work` and `drain` get, and gives both forms one shape.
 
+import { type CronOptions, scheduleOf } from './cron.js';
 import { has, type Options } from './drivers.js';
 import { everyEvent } from './events.js';
 import { checkGiveUp, type HandlerOptions } from './handler-options.js';
@@ -7,7 +8,7 @@ import { type Attempt, column, type Failure, type Incoming, type Message, refuse
 import { type Handler, type Part, partOf, type Runner, TypedRunner } from './typed-handler.js';
 
 /** A handler that gets the bytes of any topics. */
-export interface Subscription<Tx> extends Options {
+export interface Subscription<Tx> extends Options, CronOptions {
   /** Names the route and its inbox. Workers with the same name share the messages. */
   name: string;
   /** Topics, or patterns such as "orders.*". */
@@ -51,6 +52,7 @@ function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {
   }
   if (!has(s.handler)) refuse('handler must be a function, such as async (tx, message) => { … }');
   checkGiveUp(s.name, s.giveUp);
+  const schedule = scheduleOf(s.name, s);
   return {
     name: s.name,
     kind: 'handle',
@@ -59,6 +61,7 @@ function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {
     schema: s.schema,
     options: s,
     givesUp: s.giveUp ? [everyEvent] : [],
+    schedules: schedule ? [schedule] : [],
     run(tx, batch, call) {
       // Programs pass the message on to `enqueue`. So the attempt is not in it, and the failure is not enumerable.
       const { message, attempt, failure } = batch[0] as Incoming;

@@ -97,7 +97,7 @@ export async function drain(tx: Transaction, handlers: Drained<never>, given: Dr
 }
 
 /**
- * Deletes all messages, timers and inbox records, so that a test starts clean. **Use it only on a database for tests.**
+ * Deletes all messages, timers, schedules and inbox records, so that a test starts clean. **Use it only on a database for tests.**
  * `db` is a pool, a connection or a transaction of the tables' owner. Rejects while a relay or worker is running there.
  */
 export async function reset(db: object, options: Options = {}): Promise<void> {

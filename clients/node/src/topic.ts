@@ -1,5 +1,6 @@
 // Typed topics: what the application declares, enqueues and handles.
 
+import { cronOptionNames, type CronOptions, scheduleOf } from './cron.js';
 import { has, type Options, type Transaction } from './drivers.js';
 import { checkGiveUp, checkHandlerOptions, checkIgnore, type HandlerOptions } from './handler-options.js';
 import { column, type Key, type NewMessage, refuse } from './message.js';
@@ -31,7 +32,7 @@ type EnqueueOptions = Pick<NewMessage, 'headers' | 'notBefore' | 'expires' | 'id
 
 type ScheduleOptions = EnqueueOptions & Pick<NewTimer, 'notBefore' | 'latest'>;
 
-interface TypedOptions<GiveUp> extends HandlerOptions {
+interface TypedOptions<GiveUp> extends HandlerOptions, CronOptions {
   /**
    * Types of this topic that the handler does not need: '' is messages without a type, and '*' is all other types.
    * A message that has no function and is not ignored waits, with its key, and later fails.
@@ -139,8 +140,10 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
   function handler(kind: Kind, route: string, run: unknown, given: BatchOptions<unknown> = {}): Handler<unknown> {
     if (typeof route !== 'string' || !route) refuse(`${subject}: a handler needs a name first, such as "billing"`);
     if (!has(run)) refuse(`handler ${route} needs a function after its name`);
-    checkHandlerOptions(route, given, ['ignore', 'giveUp', ...(kind === 'handleBatch' ? ['batchSize'] : [])]);
-    const { ignore = [], giveUp, ...options } = given;
+    const ofBatch = kind === 'handleBatch' ? ['batchSize'] : [];
+    checkHandlerOptions(route, given, ['ignore', 'giveUp', ...cronOptionNames, ...ofBatch]);
+    const { ignore = [], giveUp, cron, timeZone, ...options } = given;
+    const schedule = scheduleOf(route, { cron, timeZone });
     checkIgnore(route, ignore);
     checkGiveUp(route, giveUp);
     const functions = { run, giveUp } as Pick<Part, 'run' | 'giveUp'>;
@@ -148,7 +151,7 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
       refuse(
         `handler ${route} has no transaction, so it gets only the message: write (message) => …, or use handle for a tx`,
       );
-    return handlerOf(route, { kind, topic: family, type, codec, options, ignore, ...functions });
+    return handlerOf(route, { kind, topic: family, type, codec, options, ignore, schedule, ...functions });
   }
 
   async function enqueue(tx: Transaction, key: Key, data: unknown, options: EnqueueOptions = {}): Promise<string> {

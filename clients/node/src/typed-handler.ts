@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Call } from './call.js';
+import { checkRunPayload, type Schedule } from './cron.js';
 import type { Event, Events } from './events.js';
 import type { HandlerOptions } from './handler-options.js';
 import { promised } from './inbox.js';
@@ -44,6 +45,7 @@ export interface Part {
   options: HandlerOptions & { batchSize?: number };
   /** Other types of this topic. */
   ignore: readonly string[];
+  schedule?: Schedule;
   run(...args: unknown[]): PromiseLike<unknown>;
   giveUp?: Part['run'];
 }
@@ -66,6 +68,9 @@ export interface Runner {
   events?: Events;
   /** The events that have a give-up function. */
   givesUp: Event[];
+  schedules: Schedule[];
+  /** Rejects if a topic refuses the payload of its schedule's runs. */
+  checkRuns?(): Promise<void>;
   /** Gets one message, unless it is a batch handler. Gets only events that it takes. */
   run(tx: unknown, batch: readonly Incoming[], call: RunningCall): PromiseLike<unknown>;
 }
@@ -95,6 +100,7 @@ export class TypedRunner implements Runner {
   readonly batchSize?: number;
   readonly events: Events;
   readonly givesUp: Event[];
+  readonly schedules: Schedule[];
 
   constructor(
     readonly name: string,
@@ -119,6 +125,11 @@ export class TypedRunner implements Runner {
     const ignored = parts.flatMap(({ topic, ignore }) => ignore.map((type) => ({ topic: topic.name, type })));
     this.events = { taken: parts.map(eventOf), ignored };
     this.givesUp = parts.filter((part) => part.giveUp).map(eventOf);
+    this.schedules = parts.flatMap((part) => (part.schedule ? { ...eventOf(part), ...part.schedule } : []));
+  }
+
+  async checkRuns(): Promise<void> {
+    for (const { schedule, codec } of this.parts) if (schedule) await checkRunPayload(this.name, codec);
   }
 
   async run(tx: unknown, batch: readonly Incoming[], call: RunningCall): Promise<void> {

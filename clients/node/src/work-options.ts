@@ -2,6 +2,7 @@
 
 import { constants } from 'node:os';
 import type { HandlerStart } from './child.js';
+import { cronOptionNames } from './cron.js';
 import { databaseUrlOf } from './database-url.js';
 import { has, type Options } from './drivers.js';
 import { ignoreOption } from './events.js';
@@ -81,7 +82,7 @@ export type CallOptions = WorkerSettings & { databaseUrl: string | undefined; ha
 /** Any form of the options. */
 export type AnyOptions = WorkerSettings & Partial<OwnTransactions<unknown> & Several<unknown> & Subscription<unknown>>;
 
-const ofSubscription = ['name', 'topics', 'handler', 'giveUp'];
+const ofSubscription = ['name', 'topics', 'handler', 'giveUp', ...cronOptionNames];
 
 const known = [
   ...ofSubscription,
@@ -161,7 +162,10 @@ function listedRunners(o: AnyOptions): Runner[] {
     refuse('handlers must be an array, such as [orders.handle("billing", bill)]');
   if ((o.name ?? o.topics ?? o.handler) !== undefined)
     refuse('name, topics and handler cannot stand beside handlers: move them into that array');
-  if (o.giveUp !== undefined) refuse('giveUp cannot stand beside handlers: give it to each handler that needs it');
+  for (const option of ['giveUp', 'cron', 'timeZone'] as const) {
+    if (o[option] !== undefined)
+      refuse(`${option} cannot stand beside handlers: give it to each handler that needs it`);
+  }
   const runners = runnersOf(o.handlers);
   const names = new Set<string>();
   for (const { name, options, typed } of runners) {
@@ -186,7 +190,7 @@ function commonSchema(o: AnyOptions, runners: Runner[]): string | undefined {
 }
 
 function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler {
-  const { name, topics, options, kind, batchSize, events, givesUp } = runner;
+  const { name, topics, options, kind, batchSize, events, givesUp, schedules } = runner;
   const timeoutSeconds = options.timeoutSeconds ?? defaults.timeoutSeconds;
   const start = {
     name,
@@ -197,6 +201,7 @@ function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler 
     transaction: kind === 'handleWithoutTx' ? false : undefined,
     events,
     give_up: givesUp.length > 0 ? givesUp : undefined,
+    schedules,
   };
   return { runner, start };
 }
@@ -211,6 +216,7 @@ export function sharedStart(
     drain_ms: milliseconds(o.drainSeconds),
     timeout_option: 'timeoutSeconds (Infinity means no limit)',
     ignore_option: ignoreOption,
+    time_zone_option: 'timeZone',
     settings: { ...o.settings, schema: schema || undefined },
   };
 }

@@ -10,6 +10,7 @@ import {
   type Message,
   type Middleware,
   type Received,
+  type Run,
   topic,
   type Topic,
   transaction,
@@ -132,6 +133,11 @@ await transaction(pool, (tx) => drain(tx, billing, { committed: true, middleware
 await reset(pool);
 // @ts-expect-error only a handler ignores types
 await work({ pool, handlers: [mail], ignore: ['*'] });
+
+topic<Run>('cleanup').handleWithoutTx('cleanup', ({ data }) => data.at satisfies string, { cron: '@daily' });
+await work({ pool, name: 'raw', topics: ['cleanup'], handler: async () => {}, cron: '@daily', timeZone: 'UTC' });
+// @ts-expect-error a schedule belongs to one handler
+await work({ databaseUrl: '', handlers: [mail], cron: '@daily' });
 
 // With another library, the type of tx is named once for the worker, or else in the handler.
 const { DATABASE_URL: databaseUrl } = process.env;

@@ -37,6 +37,8 @@ type description struct {
 	// Framework starts the worker with threads in an application context of Flask, and that for asyncio in one of
 	// Quart. Django gets its default connections: no pool, and CONN_MAX_AGE 0.
 	Framework bool `json:"framework"`
+	// RunSteps are the steps for the runs of schedules, whose payloads have only a time.
+	RunSteps []step `json:"run_steps"`
 	// CallerTrace is the id of a trace that is current when the worker is started.
 	CallerTrace string `json:"caller_trace"`
 	DatabaseURL string `json:"database_url"` // the URL of the scenario's database
@@ -64,6 +66,9 @@ type handler struct {
 	Ignore []string `json:"ignore"`
 	// GiveUp adds a give-up function. In events, receipts and effects its name is giveUpOf(Name).
 	GiveUp bool `json:"give_up"`
+	// Cron adds a schedule.
+	Cron     string `json:"cron"`
+	TimeZone string `json:"time_zone"`
 }
 
 func giveUpOf(handler string) string { return "give up " + handler }

@@ -14,6 +14,7 @@
 //  10. Each call starts as a request would, without what an earlier call has left in its context.
 //  11. A handler skips only the event types that it lists as ignored.
 //  12. A message that would fail or expire goes to the give-up function, and only one of the two commits.
+//  13. Each time of a schedule has one run, and a failed run does not block the next.
 //
 // Each scenario is written once, and has a subtest for each variant: a worker of testdata (go, node,
 // threads, asyncio, django) with a kind of handler (untyped, handle, call, batch, and Django's task).

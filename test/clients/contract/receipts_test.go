@@ -22,6 +22,7 @@ type receipt struct {
 	Type        string `json:"type"`
 	Tenant      string `json:"tenant"` // a header
 	N           int    `json:"n"`
+	At          string `json:"at"` // of a schedule's run
 	Attempt     int    `json:"attempt"`
 	LastAttempt bool   `json:"last_attempt"`
 	EnqueuedMS  int64  `json:"enqueued_ms"` // since 1970

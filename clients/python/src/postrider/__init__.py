@@ -5,6 +5,7 @@ Declare a `Topic`, enqueue to it in your transaction, and pass its handlers to `
 """
 
 from ._attempt import cancelled
+from ._cron import Run
 from ._decode import from_kafka, from_sqs
 from ._drivers import NoTransactionError, Tx
 from ._errors import PermanentError, Snooze, UnavailableError, WorkerError
@@ -25,6 +26,7 @@ __all__ = [
     "NoTransactionError",
     "PermanentError",
     "Received",
+    "Run",
     "Snooze",
     "Topic",
     "Tx",

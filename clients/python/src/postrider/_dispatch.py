@@ -6,6 +6,7 @@ from functools import partial
 from itertools import groupby
 from typing import Any
 
+from ._cron import Schedule, check_run_payload
 from ._handler import Declaration, Kind
 from ._message import Received
 
@@ -22,13 +23,16 @@ class NoFunctionError(ValueError):
 
 
 class Untyped:
-    """The one function of a handler that is given as a mapping, and its give-up function."""
+    """The one function of a handler that is given as a mapping, its give-up function and its schedule."""
 
     kind = Kind.HANDLE
 
-    def __init__(self, function: Callable[..., Any], give_up: Callable[..., Any] | None) -> None:
+    def __init__(
+        self, function: Callable[..., Any], give_up: Callable[..., Any] | None, schedule: Schedule | None
+    ) -> None:
         self.functions = [function]
         self.give_up_functions = [] if give_up is None else [give_up]
+        self.schedules = [] if schedule is None else [schedule]
 
     def start_fields(self) -> dict[str, Any]:
         return {"give_up": _as_json([("*", "*")] if self.give_up_functions else [])}
@@ -55,6 +59,7 @@ class Typed:
         self.ignored: set[tuple[str, str]] = set()
         self.for_any_type = next((other for other in declarations if other.event.has_any_type), None)
         self.options: dict[str, Any] = {}
+        self.schedules: list[Schedule] = []
         for declaration in declarations:
             self.add(declaration)
 
@@ -68,6 +73,9 @@ class Typed:
             if self.options.setdefault(option, value) != value:
                 raise self.conflict(f"differ in the option {option}")
         self.ignored.update((event.topic, type) for type in declaration.ignore)
+        if declaration.schedule:
+            check_run_payload(self.name, event)
+            self.schedules.append({"topic": event.topic, "type": event.type, **declaration.schedule})
 
     def conflict(self, problem: str) -> ValueError:
         return ValueError(

@@ -7,9 +7,10 @@ from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
 from functools import partial, update_wrapper
-from typing import Any, Generic, Literal, ParamSpec, TypedDict, TypeVar
+from typing import Any, Generic, Literal, ParamSpec, TypeVar
 
 from . import _seconds
+from ._cron import CRON_KEYS, CronOptions, Schedule, schedule_of
 from ._event import Event
 from ._message import Received, check_text
 
@@ -25,7 +26,7 @@ _CHOICES = {"order": ("key", "none"), "on_failure": ("release", "hold"), "start"
 _MINIMUMS = {"retry_factor": 1, "rate": 0, "total_rate": 0}
 
 
-class HandlerOptions(TypedDict, total=False):
+class HandlerOptions(CronOptions, total=False):
     """A duration is a timedelta or a number of seconds."""
 
     ignore: list[str] | tuple[str, ...]  # types of this topic that need no function; "*" is all others
@@ -71,6 +72,7 @@ class Declaration:
     # Unlike the options, these may differ among the handlers of one name.
     ignore: tuple[str, ...]
     give_up: Callable[..., Any] | None
+    schedule: Schedule | None
 
 
 class Handler(Generic[P, R]):
@@ -102,6 +104,7 @@ def decorator(
     if not check_text("a handler's name", name):
         raise ValueError(f'{event}: the name of a handler is empty: pass one such as "billing"')
     checked = _checked_options(kind, name, options)
+    schedule = schedule_of(name, {key: checked.pop(key, None) for key in CRON_KEYS})
     ignore = checked.pop("ignore", ())
     if not isinstance(ignore, list | tuple) or not all(isinstance(type, str) for type in ignore):
         raise TypeError(f'handler {name}: ignore must be a list of event types, such as ["order.refunded"] or ["*"]')
@@ -115,7 +118,7 @@ def decorator(
                 check_give_up(give_up, kind, is_async=is_async_function(function))
         except TypeError as error:
             raise TypeError(f"handler {name}: {error}") from None
-        return Handler(Declaration(name, kind, event, checked, function, tuple(ignore), give_up))
+        return Handler(Declaration(name, kind, event, checked, function, tuple(ignore), give_up, schedule))
 
     return declare
 

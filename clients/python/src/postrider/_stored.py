@@ -20,7 +20,7 @@ from ._timers import Timer
 type Job[T] = Generator[Statement, str, T]
 
 # The routes' positions go too, because they refer to the messages.
-_DATA_TABLE = re.compile(r"log_\d+|outbox|parked|receipt|inbox|timer|cursor|gap|mark")
+_DATA_TABLE = re.compile(r"log_\d+|outbox|parked|receipt|inbox|timer|cron|cursor|gap|mark")
 _NEWEST = 100  # rows of each table, so that `unhandled` stays quick in a large database
 
 _MYSQL_NOW = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))"
@@ -147,6 +147,8 @@ def _tables(schema: str) -> Statement:
         WHERE nspname = {json}->>0 AND relkind = 'r' AND CASE
             WHEN relname = 'inbox'
                 THEN EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'inbox_record')
+            WHEN relname = 'cron'
+                THEN EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'cron_enqueue')
             WHEN relname IN ('parked', 'receipt', 'cursor', 'gap', 'mark', 'member') THEN payload.oid IS NOT NULL
             WHEN relname ~ '^(log_[0-9]+|timer)$'
                 THEN EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND atttypid = payload.oid) END"""

@@ -143,6 +143,9 @@ class Topic[T]:
 
         A worker calls give_up(tx, message) when a message of this type would fail or expire, and `message.failure` says
         why. If it returns, the message is done. Either the handler or that function commits, never both.
+
+        With `cron`, a worker enqueues a `Run` on this topic at each time of that expression. Each time gets one
+        message, however many workers there are. A topic has one schedule, and all of its handlers get the runs.
         """
         return decorator(Kind.HANDLE, self._event, name, give_up, options)
 

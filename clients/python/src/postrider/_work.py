@@ -49,9 +49,9 @@ def work(
     Each call gets its own copy of the caller's context variables, and its own application context of Flask or Quart
     if the caller has one.
 
-    A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally `give_up` and its own
-    `concurrency`, `timeout` (a timedelta) and `route`. Its `route` replaces single keys of the worker's. A single
-    mapping can be given as keywords instead.
+    A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally `give_up`, `cron`,
+    `time_zone` and its own `concurrency`, `timeout` (a timedelta) and `route`. Its `route` replaces single keys of the
+    worker's. A single mapping can be given as keywords instead.
 
     Each `middleware` gets a `Call`, and returns a context manager that surrounds it, including its commit. It sees the
     call's exception. One that it raises is the call's, also after a success. Swallowing one changes nothing.

@@ -54,7 +54,7 @@ def drain(
     Each call starts with a copy of the test's context variables.
     Deferred constraints are checked after each call, except those that were violated before it.
     """
-    given = handler_list(handlers, name, topics, handler, give_up)
+    given = handler_list(handlers, name, topics, handler, give_up, options)
     backlog = Backlog(given, options, now, clock, failures, schema, default_schema=partial(_schema, tx, None))
     handled = 0
     driver = driver_of(tx, is_async=False)
@@ -98,7 +98,7 @@ async def adrain(
     **options: Any,
 ) -> int:
     """Like `drain`, for an async connection and handlers."""
-    given = handler_list(handlers, name, topics, handler, give_up)
+    given = handler_list(handlers, name, topics, handler, give_up, options)
     backlog = Backlog(given, options, now, clock, failures, schema, default_schema=lambda: None)
     handled = 0
     driver = driver_of(tx, is_async=True)
@@ -127,7 +127,7 @@ async def adrain(
 
 
 def reset(connection: Tx, /, *, schema: str | None = None) -> None:
-    """Delete all messages, timers and inbox records, so that a test starts clean. It is only for test databases.
+    """Delete all messages, timers, schedules and inbox records, so that a test starts clean. Only for test databases.
 
     It joins an open transaction, or else commits its own. It raises RuntimeError while a relay or worker is running.
     """

@@ -38,9 +38,14 @@ class Step:
 
 @dataclass
 class Payload:
-    n: int
-    steps: list[Step]
+    n: int = 0
+    steps: list[Step] = field(default_factory=list)
     give_up: list[Step] = field(default_factory=list)
+    at: str = ""
+
+    def __post_init__(self) -> None:
+        if self.at:
+            self.steps = [Step(**step) for step in DESCRIPTION["run_steps"] or []]
 
 
 def say(*words: object) -> None:
@@ -101,6 +106,10 @@ def give_up_of(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, Any]:
     return {"give_up": function_of(h | {"name": f"give up {h['name']}", "kind": kind}, handle)}
 
 
+def cron_of(h: dict[str, Any]) -> dict[str, Any]:
+    return {"cron": h["cron"], "time_zone": h["time_zone"]} if h["cron"] else {}
+
+
 def untyped_handler(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, Any]:
     delay = timedelta(milliseconds=h["retry_ms"])
     return {
@@ -108,6 +117,7 @@ def untyped_handler(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, 
         "topics": [h["topic"]],
         "handler": function_of(h, handle),
         **give_up_of(h, handle),
+        **cron_of(h),
         "concurrency": h["concurrency"],
         **({"timeout": timedelta(milliseconds=h["timeout_ms"])} if h["timeout_ms"] else {}),
         "route": {
@@ -131,7 +141,7 @@ def typed_handler(h: dict[str, Any], handle: Callable[..., Any]) -> Any:
         "call": event.handle_without_tx,
         "batch": partial(event.handle_batch, batch_size=h["batch_size"]),
     }
-    declare = decorators[h["kind"]](h["name"], **settings_of(h), **give_up_of(h, handle))
+    declare = decorators[h["kind"]](h["name"], **settings_of(h), **give_up_of(h, handle), **cron_of(h))
     return declare(function_of(h, handle))
 
 
@@ -156,7 +166,7 @@ def payload_of(message: postrider.Received) -> Payload:
 
 def decode(untyped: dict[str, Any]) -> Payload:
     own, give_up = ([Step(**step) for step in untyped.get(name) or []] for name in ("steps", "give_up"))
-    return Payload(untyped["n"], own, give_up)
+    return Payload(untyped.get("n", 0), own, give_up, untyped.get("at", ""))
 
 
 def failure_of(message: postrider.Received) -> dict[str, str] | None:
@@ -177,6 +187,7 @@ def report_receipts(h: dict[str, Any], messages: list[postrider.Received]) -> No
             "type": message.type,
             "tenant": message.headers.get("tenant"),
             "n": payload_of(message).n,
+            "at": payload_of(message).at,
             "attempt": message.attempt,
             "last_attempt": message.last_attempt,
             "enqueued_ms": (message.enqueued_at - datetime.fromtimestamp(0, UTC)) // timedelta(milliseconds=1),

@@ -27,8 +27,9 @@ async function waitFor(gate, signal) {
 
 async function takeSteps(name, tx, message) {
   const { signal } = message;
-  const { n } = message.data;
-  const steps = message.failure ? message.data.give_up : message.data.steps;
+  const { n = 0, at } = message.data;
+  const own = at ? description.run_steps : message.data.steps;
+  const steps = message.failure ? message.data.give_up : own;
   const actions = {
     insert: () => tx.query(insert, [name, message.key, n]),
     execute: (statement) => tx.query(statement),
@@ -102,6 +103,7 @@ async function handle(h, tx, messages) {
       type: message.type,
       tenant: message.headers.tenant,
       n: message.data.n,
+      at: message.data.at,
       attempt: message.attempt,
       last_attempt: message.lastAttempt,
       enqueued_ms: message.enqueuedAt?.getTime(),
@@ -136,6 +138,7 @@ function untypedHandler(h) {
     },
     handler: untypedFunction(h),
     ...(h.give_up && { giveUp: untypedFunction(givingUp(h)) }),
+    ...(h.cron && { cron: h.cron, timeZone: h.time_zone }),
   };
 }
 
@@ -165,6 +168,7 @@ function typedHandler(h) {
     route: h.continue ? { continue: h.continue } : undefined,
     ...(h.ignore && { ignore: h.ignore }),
     ...(h.give_up && { giveUp: typedFunction(givingUp(h)) }),
+    ...(h.cron && { cron: h.cron, timeZone: h.time_zone }),
   };
   if (h.kind === 'handle') return event.handle(h.name, typedFunction(h), settings);
   if (h.kind === 'call') return event.handleWithoutTx(h.name, typedFunction(h), settings);

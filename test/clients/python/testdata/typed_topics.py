@@ -12,7 +12,7 @@ import psycopg
 import psycopg_pool
 import pydantic
 
-from postrider import Call, Failure, Handler, Received, Topic, aio, once, work
+from postrider import Call, Failure, Handler, Received, Run, Topic, aio, once, work
 from postrider.testing import adrain, drain
 
 
@@ -103,6 +103,8 @@ def wrong_handlers() -> None:
     orders.handle("a", batch_size=1)  # type: ignore[call-arg]
     orders.handle("a", order="fifo")  # type: ignore[arg-type]
     orders.handle("a", ignore="order.refunded")  # type: ignore[arg-type]
+    Topic("cleanup", Run).handle_batch("a", cron="@daily", time_zone="Europe/Berlin")
+    orders.handle("a", cron=3)  # type: ignore[arg-type]
     orders.handle("a", give_up=of_refunds)  # type: ignore[arg-type]
     orders.handle_without_tx("a", give_up=of_refunds)  # type: ignore[arg-type]
 

@@ -8,7 +8,7 @@ from django.db import connections, transaction
 
 from .._django_tables import is_supported, own_schema
 
-_DATA_TABLES = r"log_\d+|outbox|parked|receipt|inbox|cursor|gap|mark|timer"
+_DATA_TABLES = r"log_\d+|outbox|parked|receipt|inbox|cursor|gap|mark|timer|cron"
 
 
 def flush_after_test(using: str, plan: object = None, **_: object) -> None:

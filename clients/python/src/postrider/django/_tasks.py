@@ -115,6 +115,8 @@ class TaskBackend(BaseTaskBackend):
         options.pop("database", None)
         if "give_up" in options:
             raise self._misconfigured("OPTIONS: tasks cannot have give_up: receive the signal task_finished instead")
+        if "cron" in options or "time_zone" in options:
+            raise self._misconfigured("OPTIONS: tasks cannot have cron: give it to a handler that enqueues the task")
         if "ignore" in options:
             raise self._misconfigured(
                 "OPTIONS: tasks cannot have ignore, because a queue runs all its tasks: remove it"

@@ -38,6 +38,7 @@ var description struct {
 	RelayPool        bool   `json:"relay_pool"`
 	CallerTrace      string `json:"caller_trace"`
 	DatabaseURL      string `json:"database_url"`
+	RunSteps         []step `json:"run_steps"`
 	HTTP, Gates      string
 }
 
@@ -52,6 +53,8 @@ type handler struct {
 	BatchSize   int `json:"batch_size"`
 	Ignore      []string
 	GiveUp      bool `json:"give_up"`
+	Cron        string
+	TimeZone    string `json:"time_zone"`
 }
 
 // givingUp returns the handler under the name that its give-up function reports.
@@ -165,11 +168,22 @@ func newRelays(pool *pgxpool.Pool) (relays []*relay.Relay) {
 	}
 	for _, routes := range groups {
 		config := relay.Config{Routes: routes, Lease: milliseconds(description.LeaseMS), Drain: milliseconds(description.DrainMS)}
+		config.Schedules = schedules()
 		r, err := pgrelay.New(relayPool, pgstore.DefaultSchema, config)
 		check(err)
 		relays = append(relays, r)
 	}
 	return relays
+}
+
+// schedules returns those of untyped handlers, which belong to their relay.
+func schedules() (all []relay.Schedule) {
+	for _, h := range description.Handlers {
+		if h.Cron != "" {
+			all = append(all, relay.Schedule{Topic: h.Topic, Cron: h.Cron, TimeZone: h.TimeZone})
+		}
+	}
+	return all
 }
 
 func newRoute[Tx any](h handler, store inbox.Store[Tx], pool *pgxpool.Pool, executorOf func(Tx) executor) relay.Route {

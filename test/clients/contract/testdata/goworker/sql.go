@@ -38,6 +38,7 @@ func newSQLRelay(store relay.Store, records inbox.Store[*sql.Tx]) *relay.Relay {
 	for _, h := range description.Handlers {
 		config.Routes = append(config.Routes, newRoute(h, records, nil, func(tx *sql.Tx) executor { return positionalExecutor{tx} }))
 	}
+	config.Schedules = schedules()
 	r, err := relay.New(config)
 	check(err)
 	return r

@@ -23,6 +23,7 @@ type payload struct {
 	N      int    `json:"n"`
 	Steps  []step `json:"steps"`
 	GiveUp []step `json:"give_up"`
+	At     string `json:"at"`
 }
 
 type step struct {

@@ -33,6 +33,9 @@ func newWorker(pool *pgxpool.Pool) service {
 		if len(h.Ignore) > 0 {
 			declared = declared.Ignoring(h.Ignore...)
 		}
+		if h.Cron != "" {
+			declared = declared.Cron(h.Cron, h.TimeZone)
+		}
 		handlers = append(handlers, declared)
 		if h.GiveUp {
 			handlers = append(handlers, h.typedGiveUp(event, pool))
@@ -120,6 +123,9 @@ func (h handler) typedGiveUp(event *topic, pool *pgxpool.Pool) postrider.Handler
 func (h handler) handle(ctx context.Context, tx executor, pool *pgxpool.Pool, ms ...received) error {
 	h.report(ms...)
 	for _, m := range ms {
+		if m.Data.At != "" {
+			m.Data.Steps = description.RunSteps
+		}
 		if m.Failure != nil {
 			m.Data.Steps = m.Data.GiveUp
 		}
@@ -144,6 +150,7 @@ func (h handler) report(ms ...received) {
 			"type":         m.Type,
 			"tenant":       m.Headers["tenant"],
 			"n":            m.Data.N,
+			"at":           m.Data.At,
 			"attempt":      m.Attempt,
 			"last_attempt": m.LastAttempt,
 			"enqueued_ms":  m.EnqueuedAt.UnixMilli(),

@@ -272,6 +272,7 @@ class Configuration(SimpleTestCase):
             {"OPTIONS": {"database": "unknown"}},
             {"OPTIONS": []},
             {"OPTIONS": {"give_up": print}},
+            {"OPTIONS": {"cron": "@daily"}},
             {"OPTIONS": {"ignore": ["*"]}},
             {"QUEUES": ["default", "a queue"]},
         ]:
