@@ -107,6 +107,9 @@ func (c *checker) wrongEnding(route int, m *message, e ending) string {
 	if !r.givesUp(m.event()) || !r.takes(m.topic) || m.mayBeErased(e.at) {
 		return ""
 	}
+	if e.state == outbox.StateExpired && m.isRun() { // see wrongExpiry
+		return ""
+	}
 	if e.state == outbox.StateExpired {
 		return "instead of being given up"
 	}

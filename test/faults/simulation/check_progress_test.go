@@ -12,10 +12,12 @@ func waits(s outbox.State) bool {
 // progress checks that no message waits, except behind a failed one that holds its key.
 func (c *checker) progress() {
 	c.timersFired()
+	c.newestTimesRun()
 	for route, name := range c.served() {
+		c.failedRunsHoldNothing(route, name)
 		held := map[string]bool{}
 		for _, m := range c.past.messages {
-			held[m.key] = held[m.key] || c.seen.listed[listing{name, m.id}].Holds && holdsKeys(c.seen.config[route])
+			held[m.key] = held[m.key] || c.seen.listed[listing{name, m.id}].Holds && holdsKeys(c.seen.config[route]) && !m.isRun()
 		}
 		for _, m := range c.past.messages {
 			if s := c.seen.listed[listing{name, m.id}]; waits(s.State) && !(s.State == outbox.StateBlocked && held[m.key]) {

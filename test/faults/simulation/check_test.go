@@ -36,6 +36,8 @@ const (
 	ruleTold       rule = "told"        // a handler learns the true attempt and enqueue time
 	ruleGiveUp     rule = "give up"     // a give-up function is called exactly when its message would fail or expire
 	ruleTimer      rule = "timer"       // 12: a timer fires on time, or never, as its last committed action says
+	ruleSchedule   rule = "schedule"    // 15: a time gets at most one run, and the newest due time gets one
+	ruleRun        rule = "run"         // 15: runs neither pile up, overlap nor block, and only a superseded one expires
 	ruleRunning    rule = "running"     // 13: a deploy neither cancels nor repeats a running call
 	ruleResult     rule = "result"      // 13: a call that ends within the drain has its result recorded
 	ruleDiscard    rule = "discard"     // 13: a discard cancels a running call
@@ -120,6 +122,7 @@ func (c *checker) history() {
 		keys := c.byKey()
 		c.order(route, keys)
 		c.retryOrder(route, keys)
+		c.runs(route, keys)
 		c.backlog(route)
 		if c.timed {
 			c.waiting(route, keys)
@@ -129,6 +132,7 @@ func (c *checker) history() {
 		}
 	}
 	c.timers()
+	c.schedules()
 	c.cleanStops()
 	if c.timed {
 		c.leases()
@@ -241,11 +245,11 @@ func (m *message) mayHaveExpired(by time.Duration) bool {
 	return m.expires > 0 && m.expires <= by+clockGrain || m.mayBeErased(by)
 }
 
-// mayEndExpired is like mayHaveExpired, but false if the message is given up instead.
+// mayEndExpired is like mayHaveExpired, but false if the message is given up instead. It includes superseded runs.
 //
 // Guarantee 1: "messages that fail or expire".
 func (c *checker) mayEndExpired(route int, m *message, by time.Duration) bool {
-	return m.mayBeErased(by) || (m.mayHaveExpired(by) && !c.alwaysGivesUp(route, m))
+	return m.mayBeErased(by) || (m.mayHaveExpired(by) && !c.alwaysGivesUp(route, m)) || c.mayBeSuperseded(route, m, by)
 }
 
 // mayBeDropped reports whether the message may have expired or been discarded.

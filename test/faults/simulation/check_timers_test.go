@@ -76,21 +76,22 @@ func (c *checker) leftWaiting(t *timer) span {
 	}
 	var all []span
 	for _, l := range c.past.relays {
-		if l.once {
-			continue
+		if !l.once {
+			all = append(all, longestGap(due.within(l.serving), t.locked, c.firingPauses(l)))
 		}
-		excused := slices.Clone(t.locked)
-		for _, fault := range l.faults {
-			excused = append(excused, fault.plus(firingBackoff))
-		}
-		for i, r := range l.routes {
-			if !r.Off && r.Settings.Start == relay.StartNow { // the relay waits for the route's position
-				excused = append(excused, span{0, max(c.past.routes[i].began, l.serving.from)}.plus(firingBackoff))
-			}
-		}
-		all = append(all, longestGap(due.within(l.serving), excused))
 	}
 	return longest(all)
+}
+
+// firingPauses returns when a relay need not fire timers, or enqueue the runs of schedules.
+func (c *checker) firingPauses(l *lifetime) []span {
+	all := later(l.faults, firingBackoff)
+	for i, r := range l.routes {
+		if !r.Off && r.Settings.Start == relay.StartNow { // the relay waits for the route's position
+			all = append(all, span{0, max(c.past.routes[i].began, l.serving.from)}.plus(firingBackoff))
+		}
+	}
+	return all
 }
 
 // timersFired checks that no timer is left.

@@ -97,6 +97,9 @@ func generate(seed int64) plan {
 	p.Steps = append(p.Steps, generateFailover(r, &p)...)
 	p.Steps = append(p.Steps, generateGiveUp(r, &p)...)
 	p.Steps = append(p.Steps, generateAddedType(r, &p)...)
+	if seed%10 == 3 || seed%10 == 9 { // their plans take minutes, so again none that CI runs in real time
+		p.Steps = append(p.Steps, generateSchedules(r, &p)...)
+	}
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
 }
@@ -282,7 +285,9 @@ func eventKinds(r *rand.Rand, p *plan) []eventKind {
 		{2, func() event { return erase{Key: pick(r, "k1", "k2")} }},
 	}
 	// No route of a random plan prints. Directed plans cover those that do. Only generateAddedType adds a function.
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(changes)), func(name string) bool { return name == "DeletePrinted" || name == "Function" })
+	// Only generateSchedules changes an expression.
+	special := []string{"DeletePrinted", "Function", "Cron"}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(changes)), func(name string) bool { return slices.Contains(special, name) })
 	deploys := eventKind{2, func() event {
 		d := deploy{Route: anyRoute(), Change: pick(r, names...), Overlap: upTo(r, 5*time.Second), RollbackAfter: rarely(r, 2, 1+anyRelay())}
 		if r.IntN(4) == 0 || d.Route == 0 && d.Change == "Name" { // a relay needs a route

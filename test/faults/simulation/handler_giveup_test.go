@@ -93,7 +93,7 @@ func (l *lease) noteEnding(m *message, o relay.Outcome) {
 	isNewFailure := o.State == outbox.StateFailed && o.Delivery.State != outbox.StateFailed
 	if isNewFailure || o.State == outbox.StateExpired {
 		d := &m.on[l.route]
-		d.endings = append(d.endings, ending{l.store.p.w.now(), l.store.p.lifetime, o.State, o.Error})
+		d.endings = append(d.endings, ending{l.store.p.w.now(), l.store.p.lifetime, o.State, o.Error, l.hasBegun(m, &o.Delivery)})
 	}
 }
 

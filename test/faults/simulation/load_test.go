@@ -20,11 +20,12 @@ type load struct {
 	Over   time.Duration // 0: a burst
 	Bytes  int           // the largest payload has about this size
 
-	Keys    int  // k0, k1, …
-	OwnKeys bool // no other load has its keys, and its messages go to them in turn
-	Hot     int  // percent of the messages that have k0
-	Keyless int  // percent
-	Tenants int  // of this load alone; they share the keys, or with OwnKeys get the messages in turn
+	Keys      int  // k0, k1, …
+	OwnKeys   bool // no other load has its keys, and its messages go to them in turn
+	TopicKeys bool // the key is the topic, as for the runs of a schedule
+	Hot       int  // percent of the messages that have k0
+	Keyless   int  // percent
+	Tenants   int  // of this load alone; they share the keys, or with OwnKeys get the messages in turn
 
 	PerTransaction int
 	Open           time.Duration // a tenth of the transactions, and the first, stay open this long while others commit
@@ -80,6 +81,9 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 	}
 	if l.OwnKeys {
 		m.key = fmt.Sprint(l.Name, "-k", i%max(l.Keys, 1))
+	}
+	if l.TopicKeys {
+		m.key = m.topic
 	}
 	if chance(l.Hot) {
 		m.key = "k0"

@@ -24,6 +24,7 @@ type plan struct {
 	Lease     time.Duration
 	Latency   time.Duration // the average round trip to the store
 	Routes    []route
+	Runs      cronRuns
 	Steps     []step
 }
 
@@ -74,6 +75,7 @@ type route struct {
 	LacksAddedType bool           // likewise: it has no function for addedType
 	Off            bool           // relays do not serve it
 	Receiver       receiver
+	Schedules      []schedule // of the relays that serve it
 }
 
 // takes does not use relay.Matcher, so that the checker shares no code with the relay.
@@ -126,7 +128,7 @@ func (r receiver) destination(topic, key string) string {
 	return ""
 }
 
-// changes has a change for each field of relay.Route, and one for the handler's code.
+// changes has a change for each field of relay.Route, one for the handler's code, and one for its schedules.
 var changes = map[string]func(*route){
 	"Topics":         func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics), newTopic) },
 	"Topics/swap":    func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics[1:]), newTopic) },
@@ -148,6 +150,7 @@ var changes = map[string]func(*route){
 	"DeletePrinted":  func(r *route) { toggle(&r.Settings.DeletePrinted, true) },
 	"Receipts":       func(r *route) { toggle(&r.Settings.Receipts, true) },
 	"Function":       func(r *route) { r.LacksAddedType = false },
+	"Cron":           swapMinutes,
 }
 
 const newTopic, tenantHeader = "new", "tenant"

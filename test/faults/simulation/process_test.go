@@ -129,6 +129,9 @@ func (p *process) config(s relay.Store) relay.Config {
 		Store: s, Owner: p.name, Lease: w.scale(w.plan.lease()), Limits: w.plan.Limits, Logger: w.logger().With("relay", p.name),
 		Retention: relay.Retention{Sent: w.scale(w.plan.Retention.Sent), Failed: w.scale(w.plan.Retention.Failed)}, Drain: w.scale(w.plan.Drain),
 	}
+	for _, s := range schedulesOf(p.routes) {
+		c.Schedules = append(c.Schedules, relay.Schedule{Topic: s.Topic, Cron: w.expression(s)})
+	}
 	for i, r := range p.routes {
 		if r.Off {
 			continue

@@ -1,39 +1,174 @@
 package simulation
 
 import (
-	"context"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/relay"
 )
 
-// scheduleTable is the store's table of schedules, with the faults of the process's connection.
-type scheduleTable struct {
-	p     *process
-	inner schedules.Table
+// schedule is a set of minutes, which recur each hour. Minute 0 is the first whole minute of a plan. So the checker needs
+// no parser, and a plan comes to rest after a few runs.
+type schedule struct {
+	Topic   string
+	Minutes []int // none: the relay lacks the schedule
+	Next    []int // the change "Cron" swaps them with Minutes
 }
 
-func (s *store) Schedules() schedules.Table { return scheduleTable{s.p, s.inner.Schedules()} }
+// cronRuns describes the runs of all schedules of a plan.
+type cronRuns struct {
+	FirstMinute time.Duration // when minute 0 begins, in fake time
+	Absent      time.Duration // for how long the schedules have had no relay at the start; 0: they are new
+	Takes       time.Duration // as in load
+	Answers     []answer      // likewise
+}
 
-func (t scheduleTable) Read(ctx context.Context) (rows []schedules.Row, now time.Time, err error) {
-	rows, err = query(ctx, t.p, "ReadSchedules", func() (rows []schedules.Row, err error) {
-		rows, now, err = t.inner.Read(ctx)
-		return rows, err
-	})
-	if err != nil {
-		return nil, time.Time{}, err
+// runsLoad is the name by which outages and operators select runs.
+const runsLoad = "run"
+
+func minuteOfHour(minute int) int { return (minute%60 + 60) % 60 }
+
+// firstMinute returns when minute 0 begins.
+func (h *history) firstMinute() time.Duration {
+	return h.origin.Truncate(time.Minute).Add(time.Minute).Sub(h.origin)
+}
+
+// schedulesOf returns the schedules of a relay with these routes.
+func schedulesOf(routes []route) (all []schedule) {
+	for _, r := range routes {
+		for _, s := range r.Schedules {
+			if !r.Off && len(s.Minutes) > 0 {
+				all = append(all, s)
+			}
+		}
 	}
-	return rows, now, nil
+	return all
 }
 
-func (t scheduleTable) Declare(ctx context.Context, rows []schedules.Row) error {
-	return exec(ctx, t.p, "Declare", func() error { return t.inner.Declare(ctx, rows) })
+func swapMinutes(r *route) {
+	r.Schedules = slices.Clone(r.Schedules)
+	for i, s := range r.Schedules {
+		r.Schedules[i].Minutes, r.Schedules[i].Next = s.Next, s.Minutes
+	}
 }
 
-func (t scheduleTable) Withdraw(ctx context.Context, topics, routes []string) error {
-	return exec(ctx, t.p, "Withdraw", func() error { return t.inner.Withdraw(ctx, topics, routes) })
+func (w *world) expression(s schedule) string {
+	first := w.epoch.Add(w.firstMinute()).UTC().Minute()
+	var minutes []string
+	for _, minute := range s.Minutes {
+		minutes = append(minutes, strconv.Itoa(minuteOfHour(first+minute)))
+	}
+	return strings.Join(minutes, ",") + " * * * *"
 }
 
-func (t scheduleTable) Enqueue(ctx context.Context, runs []schedules.Run) error {
-	return exec(ctx, t.p, "EnqueueRuns", func() error { return t.inner.Enqueue(ctx, runs) })
+// declareEarlier leaves the rows of relays that have stopped before the plan. So a run is due at once, also in real time.
+func (w *world) declareEarlier() {
+	if w.plan.Runs.Absent == 0 {
+		return
+	}
+	store, disconnect, err := w.db.connect()
+	if !w.ok("connect", err) {
+		return
+	}
+	defer disconnect()
+	for _, s := range schedulesOf(w.plan.Routes) {
+		row := schedules.Row{Topic: s.Topic, ID: uuid.New(), Cron: w.expression(s), TimeZone: "UTC", Reached: w.epoch.Add(-w.plan.Runs.Absent)}
+		w.ok("declare a schedule", store.Schedules().Declare(w.ctx, []schedules.Row{row}))
+		w.declarations = append(w.declarations, declaration{topic: s.Topic, at: -w.plan.Runs.Absent, isNew: true})
+	}
+}
+
+// lossyFailover is a failover right after the next commit of runs, which the new server lacks. No relay has read them.
+type lossyFailover struct{}
+
+func (lossyFailover) run(w *world) {
+	w.locked(func() { w.losesRuns = true })
+	w.sleep(interruptWithin)
+	w.locked(func() { w.losesRuns = false })
+}
+
+// lastMinute is the last minute in which a random plan has runs.
+const lastMinute = 2
+
+// drawMinutes returns most of the minutes of a random plan, and some before it.
+func drawMinutes(r *rand.Rand) (minutes []int) {
+	for minute := -3; minute <= lastMinute; minute++ {
+		if r.IntN(4) > 0 {
+			minutes = append(minutes, minute)
+		}
+	}
+	return minutes
+}
+
+// generateSchedules gives each topic a schedule, whose minute 0 meets the other steps. It returns events that keep runs
+// waiting, and some around each minute.
+func generateSchedules(r *rand.Rand, p *plan) (steps []step) {
+	p.Runs = cronRuns{FirstMinute: upTo(r, horizon), Absent: rarely(r, 2, upTo(r, 5*time.Minute))}
+	p.Runs.Takes = pick(r, 0, upTo(r, 20*time.Second), time.Minute+upTo(r, time.Minute))
+	for range 4 {
+		p.Runs.Answers = append(p.Runs.Answers, pick(r, unanswered, unanswered, permanent, retryable, snoozed))
+	}
+	anyRoute := func() int { return r.IntN(len(p.Routes)) }
+	owner := pick(r, 0, anyRoute())
+	for _, topic := range topics {
+		s := schedule{Topic: topic, Minutes: drawMinutes(r), Next: drawMinutes(r)}
+		switch r.IntN(6) {
+		case 0:
+			s.Minutes = nil
+		case 1:
+			s.Next = nil
+		}
+		p.Routes[owner].Schedules = append(p.Routes[owner].Schedules, s)
+	}
+	end := p.Runs.FirstMinute + lastMinute*time.Minute
+	steps = append(steps, step{Do: load{Name: "manual", Topics: topics, Count: 4, Over: end + time.Second, TopicKeys: r.IntN(2) == 0}})
+
+	kinds := eventKinds(r, p)
+	for minute := p.Runs.FirstMinute; minute <= end; minute += time.Minute {
+		before := func() time.Duration { return max(minute-time.Second-upTo(r, 5*time.Second), 0) }
+		length := func() time.Duration { return min(time.Minute+upTo(r, time.Minute), end-minute+upTo(r, 20*time.Second)) }
+		for range r.IntN(4) {
+			steps = append(steps, step{before(), pick[event](r,
+				deploy{Route: owner, Change: "Cron", Overlap: upTo(r, 8*time.Second), RollbackAfter: rarely(r, 3, 1)},
+				deploy{Route: owner, Change: "Cron", Overlap: upTo(r, time.Second)},
+				interrupt{Statement: pick(r, "EnqueueRuns", pick(r, ofSchedules...)), By: pick(r, interruptions...), Committed: rarely(r, 2, true)},
+				lossyFailover{},
+				outage{Route: anyRoute(), Load: rarely(r, 2, runsLoad), For: length(), Answer: pick(r, unavailable, gateway, retryable)},
+				pause{Route: anyRoute(), For: length()},
+				shutdown{For: length(), Runs: r.IntN(3)},
+				pick(r, kinds...).draw(),
+			)})
+		}
+		for range r.IntN(3) {
+			steps = append(steps, step{minute + upTo(r, 10*time.Second), pick[event](r,
+				act{Route: anyRoute(), Action: pick(r, admin.Retry, admin.Retry, admin.Replay, admin.Discard), Percent: pick(r, 30, 100)},
+				kill{Relay: r.IntN(p.Relays)},
+				restart{Relay: r.IntN(p.Relays)},
+				pick(r, kinds...).draw(),
+			)})
+		}
+	}
+	return steps
+}
+
+// withSchedule returns a handler whose relays have a schedule for the topic a.
+func withSchedule(minutes, next []int) []route {
+	routes := oneRoute(relay.Route{}, handler, receiver{})
+	routes[0].Schedules = []schedule{{Topic: "a", Minutes: minutes, Next: next}}
+	return routes
+}
+
+var schedulePlans = []directed{
+	// It waits for no minute, so it is quick in real time.
+	{name: "a-missed-run-meets-faults", plan: plan{
+		Relays: 3, Routes: withSchedule([]int{-4, -3}, []int{-2, -1}), Runs: cronRuns{Absent: time.Hour, Answers: []answer{permanent}},
+		Steps: []step{{Do: kill{}}, {2 * time.Second, deploy{Change: "Cron", Overlap: time.Second}}},
+	}},
 }

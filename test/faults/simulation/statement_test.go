@@ -23,6 +23,9 @@ var startAndStop = []statement{"Shards", "Before", "Acquire", "Passed", "ListPar
 // These statements run only for calls that are left behind. ParkCalls is the HandBack that leaves them.
 var ofLeftCalls = []statement{"ParkCalls", "RenewCalls", "EndCalls"}
 
+// These statements concern schedules.
+var ofSchedules = []statement{"ReadSchedules", "Declare", "Withdraw", "EnqueueRuns"}
+
 // statements are the others that plans interrupt. Renew is a Settle without outcomes.
 var statements = append([]statement{
 	"Receive", "Reload", "Settle", "Renew", "Recall", "Discarded", "KeepReceipts", "Look", "Report", "Cursors", "Fire",

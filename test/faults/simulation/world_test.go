@@ -44,6 +44,7 @@ type world struct {
 	processes  []*process
 	openLeases map[*lease]bool
 	interrupts []*interrupt // that wait for their statement
+	losesRuns  bool         // see lossyFailover
 	arrivals   int
 	progressed time.Duration // when something new arrived last
 	acted      time.Duration // when an operator last did something new
@@ -59,6 +60,9 @@ type options struct {
 // simulate runs a plan, and returns the world at its end.
 func simulate(t *testing.T, b backend, p plan, o options) (w *world) {
 	run := func(t *testing.T) {
+		if b.fakeTime && p.Runs.FirstMinute > 0 { // fake time begins at a whole minute
+			time.Sleep(time.Minute - p.Runs.FirstMinute)
+		}
 		w = newWorld(t, b, p, o)
 		w.run()
 	}
@@ -93,6 +97,7 @@ func newWorld(t *testing.T, b backend, p plan, o options) *world {
 }
 
 func (w *world) run() {
+	w.declareEarlier()
 	for _, r := range w.replicas {
 		r.Store(w.start(lifetime{routes: w.plan.Routes}))
 	}

@@ -1,0 +1,114 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+)
+
+// The run of a schedule is a message, to which the other rules apply. These are the rules that only runs have.
+
+const supersededError = "the schedule had a newer run before this one began"
+
+// runs checks on one route that exactly the superseded runs expire, and that runs do not overlap.
+func (c *checker) runs(route int, keys map[string][]*message) {
+	for _, m := range c.past.messages {
+		if !m.isRun() {
+			continue
+		}
+		d, v := &m.on[route], violation{rule: ruleRun, route: route, message: m}
+		for _, e := range d.endings {
+			if problem := c.wrongExpiry(route, m, e); e.state == outbox.StateExpired && problem != "" {
+				c.report(v, "is expired by %s at %v, although it %s", e.by.name, e.at, problem)
+			}
+		}
+		if !c.timed || len(d.attempts) == 0 {
+			continue
+		}
+		if first := d.attempts[0]; c.mustBeSuperseded(route, m, first) {
+			c.report(v, "is begun by %s at %v, which knows of a newer run", first.by.name, first.from)
+		}
+		for _, a := range d.attempts {
+			if other := c.runBeside(route, call{a, m}, keys[m.key]); other != nil {
+				c.report(v, "runs in %s from %v to %v, and %s starts meanwhile", a.by.name, a.from, a.to, other)
+			}
+		}
+	}
+}
+
+// hasSuccessor reports whether a newer run of the topic may have been enqueued by a time.
+func (c *checker) hasSuccessor(m *message, by time.Duration) bool {
+	return slices.ContainsFunc(c.past.cronRuns, func(r *cronRun) bool {
+		return r.won && r.topic == m.topic && r.message.runAt.After(m.runAt) && r.message.tx.from <= by
+	})
+}
+
+// mayBeSuperseded reports whether a relay has let the run expire, for a successor that existed by the given time.
+//
+// Guarantee 15: "A run that has not begun expires".
+func (c *checker) mayBeSuperseded(route int, m *message, by time.Duration) bool {
+	return m.on[route].superseded && c.hasSuccessor(m, by)
+}
+
+// wrongExpiry says why a run must not expire, or returns "".
+func (c *checker) wrongExpiry(route int, m *message, e ending) string {
+	d := &m.on[route]
+	switch {
+	case e.error != supersededError:
+		return "has the error: " + e.error
+	case !c.hasSuccessor(m, e.at):
+		return "is the newest run"
+	case e.begun != "":
+		return e.begun
+	}
+	for _, did := range d.actions {
+		if did.kind == admin.Retry && did.was != outbox.StateDiscarded && did.to < e.at {
+			return "was retried"
+		}
+	}
+	for _, a := range d.attempts {
+		isCertain := a.batch == 0 && a.to <= e.at && !a.by.faultIn(span{a.from - c.scale(c.plan.lease()), e.at})
+		switch {
+		case isCertain && a.answer.isResult() && a.by.routes[route].Mode != runs:
+			return "has had the answer " + string(a.answer)
+		case a.leftAt > 0 && a.cancelled:
+			return "was interrupted by a handover"
+		}
+	}
+	return ""
+}
+
+// mustBeSuperseded reports whether the store had told a relay of a newer run before the run's first attempt. After
+// a fault, any run may have begun.
+//
+// Guarantee 15: "it is the first run of its topic after a crash".
+func (c *checker) mustBeSuperseded(route int, m *message, first *attempt) bool {
+	if len(m.on[route].actions) > 0 || c.faults(first.from) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(first.by.toldOfRuns, func(told toldOfRun) bool {
+		return told.topic == m.topic && told.run > m.runAt.Sub(c.past.origin) && told.at+c.slack() < first.wholeCall().from
+	})
+}
+
+// runBeside returns another run of the topic that has started during a call, or nil. Unlike the rule key, this
+// includes brief calls, retries and replays.
+//
+// Guarantee 15: "except with order: none, or within a batch".
+func (c *checker) runBeside(route int, a call, key []*message) *message {
+	if c.anyRelay(route, always, keepsNoOrder) || c.mayHaveLostLease(a.attempt) {
+		return nil
+	}
+	for _, other := range key {
+		startsDuring := func(b *attempt) bool {
+			inSameCall := b.by == a.by && b.from == a.from && (a.batch > 0 || !a.by.routes[route].Mode.perMessage())
+			return a.from <= b.from && b.from < a.to && !inSameCall && !c.mayHaveLostLease(b)
+		}
+		if other.isRun() && other != a.message && slices.ContainsFunc(other.on[route].attempts, startsDuring) {
+			return other
+		}
+	}
+	return nil
+}
