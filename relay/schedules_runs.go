@@ -57,8 +57,14 @@ func (w *worker) isSuperseded(it *item) bool {
 	}
 	hasBegun := d.Attempts > 0 || d.wasInterrupted() || it.failure != nil
 	mayHaveCrashed := w.lease.Deaths() > 0 && w.firstRuns[d.Message.Topic] == d.Seq
-	isAskedFor := d.Retried || d.Message.Replay != 0 // Retried is also true after a snooze
+	// Retried is also true after a snooze, and ends when the run is parked again. One that had ended stays without a place.
+	isAskedFor := d.Retried || d.Place == PlaceNone || d.Message.Replay != 0
 	return !hasBegun && !mayHaveCrashed && !isAskedFor && w.r.relay.schedules.newest.note(d.Message.Topic, at).After(at)
+}
+
+// hidesThatRunBegan reports whether a left call's outcome would make its run look as if it had never been called.
+func (o *Outcome) hidesThatRunBegan() bool {
+	return o.State == outbox.StatePending && o.Attempts == 0 && schedules.IsRun(&o.Delivery.Message)
 }
 
 // wouldOverlapRun reports whether the message is a run, and one in its key's other line has its turn. An operator has then

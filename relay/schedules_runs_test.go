@@ -160,3 +160,64 @@ func TestARunThatCrashesItsProcessEndsAsFailed(t *testing.T) {
 		}
 	})
 }
+
+func TestARetriedRunOutlastsACancelledCall(t *testing.T) {
+	withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+		var calls atomic.Int64
+		config := f.config("1,2 * * * *")
+		config.Routes[0].Publisher = cancellable{func(ctx context.Context, m outbox.Message) error {
+			err := f.handle(ctx, nil, m)
+			switch calls.Add(1) {
+			case 1:
+				return outbox.Permanent(errTest)
+			case 3:
+				<-ctx.Done()
+				return outbox.Unavailable(ctx.Err())
+			}
+			return err
+		}}
+		config.Drain = time.Second
+		stop := f.start(config)
+		time.Sleep(150 * time.Second)
+		f.retry(outbox.StateFailed)
+		time.Sleep(5 * time.Second)
+		stop()
+		f.start(config)
+		time.Sleep(time.Minute)
+		f.wantRuns("00:01, 00:02, 00:01, 00:01")
+	})
+}
+
+func TestARunWhoseLeftCallHasNoResultHasBegun(t *testing.T) {
+	withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+		var calls atomic.Int64
+		config := f.config("1,2 * * * *")
+		config.Routes[0].Publisher = cancellable{func(ctx context.Context, m outbox.Message) error {
+			err := f.handle(ctx, nil, m)
+			if calls.Add(1) == 1 {
+				<-ctx.Done()
+				return outbox.Unavailable(ctx.Err())
+			}
+			return err
+		}}
+		config.Drain = time.Minute
+		stop := f.start(config)
+		time.Sleep(90 * time.Second)
+		f.start(config)
+		time.Sleep(time.Second)
+		stop()
+		time.Sleep(time.Minute)
+		f.wantRuns("00:01, 00:01, 00:02")
+	})
+}
+
+// cancellable is like a webhook with a long timeout.
+type cancellable struct {
+	send func(context.Context, outbox.Message) error
+}
+
+func (c cancellable) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	return []outbox.Result{{Err: c.send(ctx, msgs[0])}}
+}
+
+func (cancellable) CallLimits(concurrency int) (int, time.Duration) { return concurrency, time.Hour }
