@@ -64,13 +64,14 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 		return e.begun
 	}
 	for _, did := range d.actions {
-		if did.kind == admin.Retry && did.was != outbox.StateDiscarded && did.to < e.at {
+		if did.kind == admin.Retry && (did.was == outbox.StateFailed || did.was == outbox.StateExpired) && did.to < e.at {
 			return "was retried"
 		}
 	}
 	for _, a := range d.attempts {
 		isCertain := a.batch == 0 && a.to <= e.at && !a.by.faultIn(span{a.from - c.scale(c.plan.lease()), e.at})
 		switch {
+		case !a.answer.costs() && d.mayForgetCall(span{a.to, e.at}):
 		case isCertain && a.answer.isResult() && a.by.routes[route].Mode != runs:
 			return "has had the answer " + string(a.answer)
 		case a.leftAt > 0 && a.cancelled:
@@ -78,6 +79,13 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 		}
 	}
 	return ""
+}
+
+// mayForgetCall reports whether the stored state may no longer show a call that has used no attempt.
+//
+// Guarantee 15: "until the relay sets the run aside without a result".
+func (d *delivery) mayForgetCall(since span) bool {
+	return slices.ContainsFunc(d.setAside, since.contains)
 }
 
 // mustBeSuperseded reports whether the store had told a relay of a newer run before the run's first attempt. After

@@ -30,12 +30,22 @@ func busyPlan(i interrupt) plan {
 	}
 }
 
+// changedSchedules has a deploy that changes one schedule and removes another, shortly before a time of both.
+func changedSchedules(i interrupt) plan {
+	routes := withSchedule([]int{0}, []int{0, 30})
+	routes[0].Schedules = append(routes[0].Schedules, schedule{Topic: "b", Minutes: []int{0}})
+	return plan{Relays: 2, Routes: routes, Runs: cronRuns{FirstMinute: 10 * time.Second}, Steps: []step{
+		{Do: i},
+		{time.Second, deploy{Change: "Cron", Overlap: time.Second}},
+	}}
+}
+
 // CI interrupts each statement after its commit, because the relay then does not know the result.
 func TestEachStatementIsInterrupted(t *testing.T) {
 	testsize.Slow(t)
 	var all []interrupt
 	var names []string
-	for _, kind := range slices.Concat(statements, ofLeftCalls) {
+	for _, kind := range slices.Concat(statements, ofLeftCalls, ofSchedules) {
 		for _, by := range interruptions {
 			for _, committed := range []bool{true, false}[:testsize.Pick(1, 2)] {
 				all = append(all, interrupt{kind, by, committed})
@@ -51,6 +61,9 @@ func TestEachStatementIsInterrupted(t *testing.T) {
 				at = 20 * time.Second
 			}
 			p = duringSlowCalls(handler, 2, stopOfFirst, step{at, all[i]})
+		}
+		if slices.Contains(ofSchedules, all[i].Statement) {
+			p = changedSchedules(all[i])
 		}
 		if w := verify(t, inMemory, p, optionsFor(inMemory)); len(w.struck) == 0 {
 			t.Error("the plan does not run the statement")

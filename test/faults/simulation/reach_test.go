@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -105,6 +106,23 @@ var givingUp = []situation{
 	{"a type without a function", settled(contract.ErrNoFunction.Error())},
 }
 
+var scheduling = []situation{
+	{"a superseded run", settled(supersededError)},
+	{"a failed run", ran(func(a *attempt, _ *delivery) bool { return a.answer == permanent })},
+	{"a retried run", ran(func(a *attempt, d *delivery) bool { return d.did(admin.Retry, span{0, a.from}) })},
+	{"a replayed run", ran(func(a *attempt, _ *delivery) bool { return a.replay != 0 })},
+	{"a run in a left call", ran(func(a *attempt, _ *delivery) bool { return a.leftAt > 0 })},
+	{"a run in a batch", ran(func(a *attempt, _ *delivery) bool { return a.batch > 0 })},
+	{"a run that is given up", ran(func(a *attempt, _ *delivery) bool { return a.isGiveUp() })},
+	{"a run that another relay has enqueued first", askedFor(func(r *cronRun) bool { return !r.won && !r.lost })},
+	{"a run of relay --once", askedFor(func(r *cronRun) bool { return r.won && r.by.once })},
+	{"a run that a failover has lost", askedFor(func(r *cronRun) bool { return r.lost && r.message.committed() })},
+	{"an interrupted EnqueueRuns", interrupted("EnqueueRuns")},
+	{"a changed expression", func(w *world) bool {
+		return slices.ContainsFunc(w.declarations, func(d declaration) bool { return !d.isNew })
+	}},
+}
+
 // onPostgres are the situations that need its server.
 var onPostgres = []situation{
 	{"an overdue timer under an old snapshot", (*world).hasOverdueTimerInSnapshot},
@@ -116,7 +134,7 @@ type reach map[string]int
 func situationsOn(b backend) []situation {
 	switch b.name {
 	case inMemory.name:
-		return slices.Concat(limits, fallbacks, givingUp)
+		return slices.Concat(limits, fallbacks, givingUp, scheduling)
 	case postgres.name:
 		return onPostgres
 	}
@@ -198,6 +216,18 @@ func left(is func(*attempt, route) bool) func(*world) bool {
 
 func givenUp(is func(*attempt, route) bool) func(*world) bool {
 	return attempted(func(a *attempt, r route) bool { return a.isGiveUp() && is(a, r) })
+}
+
+func ran(is func(*attempt, *delivery) bool) func(*world) bool {
+	return askedFor(func(r *cronRun) bool {
+		return slices.ContainsFunc(r.message.on, func(d delivery) bool {
+			return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return is(a, &d) })
+		})
+	})
+}
+
+func askedFor(is func(*cronRun) bool) func(*world) bool {
+	return func(w *world) bool { return slices.ContainsFunc(w.cronRuns, is) }
 }
 
 func interrupted(kind statement) func(*world) bool {

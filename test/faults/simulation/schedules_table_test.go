@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -171,6 +172,15 @@ func (l *lease) watchRun(m *message, d *relay.Delivery) {
 func (l *lease) noteSuperseded(m *message, o relay.Outcome) {
 	if m.isRun() && o.State == outbox.StateExpired {
 		m.on[l.route].superseded = true
+	}
+}
+
+// noteSetAside records an outcome that is about to park a run without a result. It needs the world's mutex.
+func (l *lease) noteSetAside(o relay.Outcome) {
+	w := l.store.p.w
+	hasNoResult := (o.State == outbox.StatePending || o.State == outbox.StateBlocked) && !stored.IsLeftCall(o.Error)
+	if m := w.byID[o.Delivery.Message.ID]; m != nil && m.isRun() && hasNoResult {
+		m.on[l.route].setAside = append(m.on[l.route].setAside, w.now())
 	}
 }
 
