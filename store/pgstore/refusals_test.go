@@ -25,7 +25,8 @@ func atVersion(t *testing.T, version, shards int) *pgxpool.Pool {
 	for _, name := range names[version:] {
 		delete(files, name)
 	}
-	if _, err := pgstore.MigrateWith(t.Context(), files, pool, pgstore.Options{Shards: shards}); err != nil {
+	// The check after the migration expects the objects of the latest version.
+	if _, err := pgstore.MigrateWith(t.Context(), files, pool, pgstore.Options{Shards: shards}); err != nil && !errors.Is(err, pgstore.ErrIncomplete) {
 		t.Fatal(err)
 	}
 	return pool

@@ -286,6 +286,7 @@ func TestTheMigrationForWakingNeedsNoDomain(t *testing.T) {
 	server := pgtest.Server(t)
 	pool := migratedOn(t, server, 4)
 	exec(t, pool, `UPDATE postrider.meta SET value = '16' WHERE name = 'version'; DROP SEQUENCE postrider.wake_budget;
+		DROP TABLE postrider.cron; DROP FUNCTION postrider.cron_enqueue;
 		DROP FUNCTION postrider.idle_state, postrider.inbox_claim, postrider.commit_trigger, postrider.commit_order, postrider.commit_install CASCADE;
 		CREATE ROLE deploy LOGIN; GRANT ALL ON SCHEMA postrider TO deploy; GRANT ALL ON ALL TABLES IN SCHEMA postrider TO deploy;
 		ALTER TABLE postrider.meta OWNER TO deploy; ALTER FUNCTION postrider.capture_watch OWNER TO deploy`)

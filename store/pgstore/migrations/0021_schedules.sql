@@ -1,10 +1,10 @@
 -- postrider:compatible_from 1
 --
--- This migration adds a table and a function. It locks no existing table.
+-- This migration adds a table and a function. It locks no existing table, and can run again.
 
 -- How far each topic's schedule has come. Relays compute the next time themselves. route is one route of the relay
 -- that has declared the schedule, or empty if that route has since been started without it.
-CREATE TABLE {{.Schema}}.cron (
+CREATE TABLE IF NOT EXISTS {{.Schema}}.cron (
 	topic      text COLLATE "C" PRIMARY KEY,
 	id         uuid        NOT NULL,
 	expression text        NOT NULL,
@@ -16,7 +16,7 @@ CREATE TABLE {{.Schema}}.cron (
 
 -- For relays: enqueues a schedule's run, unless the schedule has reached that time. A relay may not enqueue, so this
 -- runs as its owner, and chooses the payload itself. It calls neither enqueue nor shard_of, which may have another owner.
-CREATE FUNCTION {{.Schema}}.cron_enqueue(topic text, type text, run_at timestamptz, id uuid) RETURNS void
+CREATE OR REPLACE FUNCTION {{.Schema}}.cron_enqueue(topic text, type text, run_at timestamptz, id uuid) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET row_security = off AS $cron$
 #variable_conflict use_variable
 DECLARE

@@ -59,6 +59,8 @@ relay
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   commit_install: EXECUTE
+  cron: SELECT, INSERT every, UPDATE every, LOCK
+  cron_enqueue: EXECUTE
   cursor: SELECT, INSERT every, UPDATE every, LOCK
   fire_timers: EXECUTE
   fleet: SELECT, INSERT every, UPDATE every, DELETE, LOCK
@@ -91,6 +93,7 @@ viewer
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   commit_install: EXECUTE
+  cron: SELECT
   cursor: SELECT
   fleet: SELECT
   gap: SELECT
@@ -124,6 +127,7 @@ operator
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   commit_install: EXECUTE
+  cron: SELECT
   cursor: SELECT, UPDATE (pos unsettled token lease_until seen coverage), DELETE, LOCK
   fleet: SELECT
   gap: SELECT, DELETE, LOCK
