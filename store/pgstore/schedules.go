@@ -16,11 +16,18 @@ const (
 	readSchedulesSQL = `SELECT now(), coalesce(c.topic, ''), c.id, coalesce(c.expression, ''), coalesce(c.time_zone, ''), coalesce(c.route, ''),
 		coalesce(c.reached, now()), c.last_run FROM (SELECT) AS one LEFT JOIN {s}.cron AS c ON true ORDER BY c.topic`
 
-	declareScheduleSQL = `INSERT INTO {s}.cron AS c (topic, id, expression, time_zone, route, reached) VALUES ($1, $2, $3, $4, $5, $6)
-		ON CONFLICT (topic) DO UPDATE SET expression = $3, time_zone = $4, route = $5,
-		reached = CASE WHEN (c.expression, c.time_zone) = ($3, $4) THEN c.reached ELSE greatest(c.reached, $6) END`
-	withdrawScheduleSQL = `UPDATE {s}.cron SET route = '' WHERE topic = $1 AND route = ANY ($2)`
-	enqueueRunSQL       = `SELECT {s}.cron_enqueue($1, $2, $3, $4)`
+	declareSchedulesSQL = `INSERT INTO {s}.cron AS c (topic, id, expression, time_zone, route, reached)
+		SELECT * FROM unnest($1::text[], $2::uuid[], $3::text[], $4::text[], $5::text[], $6::timestamptz[])
+		ON CONFLICT (topic) DO UPDATE SET expression = excluded.expression, time_zone = excluded.time_zone, route = excluded.route,
+		reached = CASE WHEN (c.expression, c.time_zone) = (excluded.expression, excluded.time_zone) THEN c.reached
+			ELSE greatest(c.reached, excluded.reached) END`
+
+	// withdrawSchedulesSQL locks the rows in the same order as the other statements.
+	withdrawSchedulesSQL = `UPDATE {s}.cron SET route = '' WHERE topic IN (
+		SELECT topic FROM {s}.cron WHERE topic = ANY ($1::text[]) AND route = ANY ($2::text[]) ORDER BY topic FOR UPDATE)`
+
+	enqueueRunsSQL = `SELECT {s}.cron_enqueue(topic, type, run_at, id)
+		FROM unnest($1::text[], $2::text[], $3::timestamptz[], $4::uuid[]) AS run (topic, type, run_at, id)`
 )
 
 // Schedules returns the table of schedules. The result has an internal type. Applications do not need it.
@@ -49,33 +56,38 @@ func (t scheduleTable) Read(ctx context.Context) (all []schedules.Row, now time.
 }
 
 func (t scheduleTable) Declare(ctx context.Context, rows []schedules.Row) error {
-	var batch pgx.Batch
+	var topics, ids, expressions, zones, routes []string
+	var reached []time.Time
 	for _, r := range rows {
-		batch.Queue(t.schema.sql(declareScheduleSQL), r.Topic, r.ID, r.Cron, r.TimeZone, r.Route, r.Reached)
+		topics, ids, routes = append(topics, r.Topic), append(ids, r.ID.String()), append(routes, r.Route)
+		expressions, zones, reached = append(expressions, r.Cron), append(zones, r.TimeZone), append(reached, r.Reached)
 	}
-	return t.change(ctx, "save the schedules", &batch)
+	return t.change(ctx, "save the schedules", declareSchedulesSQL, topics, ids, expressions, zones, routes, reached)
 }
 
 func (t scheduleTable) Withdraw(ctx context.Context, topics, routes []string) error {
-	var batch pgx.Batch
-	for _, topic := range topics {
-		batch.Queue(t.schema.sql(withdrawScheduleSQL), topic, routes)
-	}
-	return t.change(ctx, "save that schedules were removed", &batch)
+	return t.change(ctx, "save that schedules were removed", withdrawSchedulesSQL, topics, routes)
 }
 
 func (t scheduleTable) Enqueue(ctx context.Context, runs []schedules.Run) error {
-	var batch pgx.Batch
+	var topics, types, ids []string
+	var times []time.Time
 	for _, run := range runs {
-		batch.Queue(t.schema.sql(enqueueRunSQL), run.Topic, run.Type, run.At, run.ID)
+		topics, types, ids = append(topics, run.Topic), append(types, run.Type), append(ids, run.ID.String())
+		times = append(times, run.At)
 	}
-	return t.change(ctx, "enqueue the runs of schedules", &batch)
+	return t.change(ctx, "enqueue the runs of schedules", enqueueRunsSQL, topics, types, times, ids)
 }
 
-// change commits the batch durably, so that a crash does not repeat a run.
-func (t scheduleTable) change(ctx context.Context, action string, batch *pgx.Batch) error {
-	return scheduleError(action, pgtx.Run(ctx, t.db, pgtx.Write.With(durableSQL), pgtx.Patience, func(tx pgx.Tx) error {
-		return tx.SendBatch(ctx, batch).Close()
+// change commits a statement durably, so that a crash does not repeat a run.
+//
+// The server has no limit for a client that stops within a request, and its row locks would stop the schedules of all
+// relays. A simple query begins only when it has arrived as a whole. pgx quotes its arguments only with
+// standard_conforming_strings, which ownNamesSQL sets.
+func (t scheduleTable) change(ctx context.Context, action, sql string, args ...any) error {
+	return scheduleError(action, pgtx.Run(ctx, t.db, pgtx.Write.With(durableSQL).With(ownNamesSQL), pgtx.Patience, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, t.schema.sql(sql), append([]any{pgx.QueryExecModeSimpleProtocol}, args...)...)
+		return err
 	}))
 }
 

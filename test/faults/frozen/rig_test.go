@@ -127,7 +127,8 @@ func (r *rig) command(db, words string) *programs.Process {
 
 // relay starts one for the route main, under the new name renamed.
 func (r *rig) relay(db string, flags ...string) *programs.Process {
-	settings := r.file("settings.yaml", fmt.Sprintf(`routes: [{name: renamed, continue: main, topics: ["**"], on_failure: hold, to: %q}]`, r.to))
+	settings := r.file("settings.yaml", fmt.Sprintf(`routes: [{name: renamed, continue: main, topics: ["**"], on_failure: hold, to: %q}]
+schedules: [{topic: cleanup, cron: "0 0 1 1 *"}]`, r.to))
 	return programs.Start(r, r.env, programs.Postrider, append([]string{"relay", "--config", settings, "--db", db, "--http", "off", "--lease", lease.String()}, flags...)...)
 }
 

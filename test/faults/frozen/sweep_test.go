@@ -72,17 +72,18 @@ func migration(name string, upgrade bool) subject {
 
 func startRelay(r *rig) { r.relay(r.url, "--source", "poll") }
 
-// aRelay renames a route, takes the lease, settles with and without rows, cleans, and stops.
+// aRelay renames a route, takes the lease, enqueues a run, settles with and without rows, cleans, and stops.
 func aRelay(name, source string, v verdict) subject {
 	return subject{name: name, verdict: v, after: startRelay, prepare: func(r *rig) {
 		r.run("migrate up --shards 1")
 		r.addRoute("main")
 		r.traffic()
+		r.exec(saveDueSchedule)
 	}, act: func(r *rig, db string, until func(func() bool) bool) {
 		p := r.relay(db, "--source", source, "--retention-sent", "1s")
 		p.End(0)
 		const gapIsClosed = `NOT EXISTS (SELECT FROM postrider.gap) AND NOT EXISTS (SELECT FROM postrider.cursor WHERE NOT isempty(unsettled))`
-		if until(func() bool { return r.holds(trafficIsParked + ` WHERE ` + gapIsClosed) }) {
+		if until(func() bool { return r.holds(trafficIsParked + ` WHERE ` + gapIsClosed + ` AND ` + runIsEnqueued) }) {
 			return
 		}
 		r.exec(`SELECT postrider.enqueue('t', 'sent')`) // its settle writes no rows
