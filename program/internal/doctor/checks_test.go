@@ -13,7 +13,7 @@ import (
 func TestAnUnansweredQuestionHidesNoOtherError(t *testing.T) {
 	timeout := errors.New("timeout")
 	for name, unanswered := range map[string]func(*facts){
-		"timer privileges": func(f *facts) { f.timerRights.err = timeout },
+		"timer privileges": func(f *facts) { f.optionalRights.err = timeout },
 		"table sizes":      func(f *facts) { f.sizes.err = timeout },
 	} {
 		for _, e := range examples() {

@@ -121,25 +121,25 @@ func checkMySQLRights(f *facts) []Finding {
 		return cannotTell(m.lacking.err)
 	}
 	var grants []phrase.Step
-	say, text := warning, lacksTimers
+	say, text := warning, lacksOptional
 	for _, privileges := range m.lacking.is {
 		grants = append(grants, phrase.SQL("GRANT "+privileges+" TO "+m.account()))
 		switch {
-		case strings.HasSuffix(privileges, "postrider_timer"):
+		case strings.HasSuffix(privileges, "postrider_timer"), strings.HasSuffix(privileges, "postrider_cron"):
 		case strings.HasPrefix(privileges, "SELECT"):
 			say, text = wrong, lacksRead
 		case text != lacksRead:
 			text = lacksWrite
 		}
 	}
-	for _, privileges := range f.timerRights.is {
+	for _, privileges := range f.optionalRights.is {
 		grants = append(grants, phrase.SQL("GRANT "+privileges+" TO "+m.account()))
 	}
 	switch {
 	case grants != nil:
 		return say("user "+m.user+text, slices.Insert(grants, 0, phrase.Say("If relays connect as this user, grant it the role postrider_relay, or run as an administrator:"))...)
-	case f.timerRights.err != nil:
-		return cannotTell(f.timerRights.err)
+	case f.optionalRights.err != nil:
+		return cannotTell(f.optionalRights.err)
 	case f.usable():
 		return fine("user " + m.user + hasPrivileges)
 	}
