@@ -55,6 +55,7 @@ type outboxRig struct {
 	routes    map[string]*sink // by name; each takes everything
 	lease     time.Duration
 	limits    relay.Limits
+	schedules []relay.Schedule
 	log       journal
 	ids       []uuid.UUID // of what was enqueued
 	store     *poll.Store // of the last relay
@@ -84,7 +85,7 @@ func (o *outboxRig) startRelay(edit ...func(*relay.Route)) (*relay.Relay, func()
 		o.t.Fatal(err)
 	}
 	o.store = store
-	settings := relay.Config{Store: store, Owner: "relay", Lease: o.lease, Limits: o.limits, Logger: slog.New(slog.NewTextHandler(&o.log, nil))}
+	settings := relay.Config{Store: store, Owner: "relay", Lease: o.lease, Limits: o.limits, Schedules: o.schedules, Logger: slog.New(slog.NewTextHandler(&o.log, nil))}
 	for name, sink := range o.routes {
 		route := relay.Route{Name: name, Topics: []string{"**"}, Publisher: sink}
 		for _, e := range edit {

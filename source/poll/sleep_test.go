@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/testkit/idletest"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -59,12 +60,13 @@ const (
 	aTimerSearch  = "next_timer("
 	aRosterRead   = "AS roster"
 	aLookForDue   = "RECURSIVE earliest"
+	aScheduleRead = ".cron AS c ON true"
 )
 
 // A sleeping relay's pause is longer than this, and that of any other is much shorter.
 const sleepingPause = 800 * time.Millisecond
 
-// sleeper is a relay whose statements are recorded.
+// sleeper is a relay whose statements are recorded. It has a hundred schedules that are not due.
 type sleeper struct {
 	*outboxRig
 	statements statementLog
@@ -84,6 +86,7 @@ func newSleeper(t *testing.T, url string, connections int32) *sleeper {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.relayPool.Close)
+	s.schedules = idletest.DistantSchedules()
 	_, s.stop = s.startRelay()
 	return s
 }
@@ -393,4 +396,9 @@ func TestAQuietRelayAsksOnlyAfterAChange(t *testing.T) {
 	s.awaitSleep()
 	s.awaitSleep()
 	expectQuestion(`SELECT {s}.schedule(topic => 'orders', payload => '{}', key => 'k', not_before => now() + interval '1 second')`, aTimerSearch)
+
+	// At its start the relay reads the schedules three times, and at most once more for each of its four leases.
+	if reads := len(s.statements.times(aScheduleRead, time.Time{})); reads == 0 || reads > 3+4 {
+		t.Errorf("the relay has read the schedules %d times", reads)
+	}
 }

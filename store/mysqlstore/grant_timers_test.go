@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/schedules"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/vectors"
@@ -15,7 +16,7 @@ import (
 )
 
 func (s *shop) downgradeToNoTimers() {
-	s.run(s.db, "DROP TABLE postrider_timer")
+	s.run(s.db, "DROP TABLE postrider_timer, postrider_cron")
 	s.run(s.db, "UPDATE postrider_meta SET value = 2 WHERE name = 'version'")
 }
 
@@ -67,7 +68,7 @@ func TestMigrateGrantsTimersLikeTheRolesScript(t *testing.T) {
 	})
 }
 
-func TestReleasedGrantsLackOnlyTimers(t *testing.T) {
+func TestReleasedGrantsLackOnlyTimersAndSchedules(t *testing.T) {
 	eachShopBeforeTimers(t, func(s *shop) {
 		owner := s.as("owner")
 		deployer := s.config.Clone()
@@ -93,6 +94,9 @@ func TestReleasedGrantsLackOnlyTimers(t *testing.T) {
 			if !errors.Is(err, timers.ErrDenied) {
 				s.Errorf("got %v, want timers.ErrDenied", err)
 			}
+		}
+		if err := s.as("relay").enqueueARun(); !errors.Is(err, schedules.ErrDenied) {
+			s.Errorf("got %v, want schedules.ErrDenied", err)
 		}
 	})
 }

@@ -26,7 +26,7 @@ func (s *shop) usable() error {
 func (s *shop) isComplete() {
 	s.Helper()
 	s.must(s.usable())
-	s.has("SELECT count(*) FROM information_schema.tables WHERE table_schema = DATABASE() AND engine = 'InnoDB'", "16")
+	s.has("SELECT count(*) FROM information_schema.tables WHERE table_schema = DATABASE() AND engine = 'InnoDB'", "17")
 	s.has("SELECT count(*) FROM postrider_counter", "2")
 	s.has("SELECT count(*) FROM postrider_inbox_lock", "4096")
 }

@@ -125,7 +125,7 @@ func TestReleasedGrantsAndWaking(t *testing.T) {
 	}, "postgres")
 }
 
-// The migration grants timers to the released roles.
+// The migration grants timers and schedules to the released roles.
 func TestReleasedGrantsAndTimers(t *testing.T) {
 	eachSince(t, second, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
@@ -142,6 +142,10 @@ func TestReleasedGrantsAndTimers(t *testing.T) {
 			`SELECT postrider.await_timer(now(), now(), now())`:                   "relay",
 			`SELECT postrider.fire_timers('-infinity', '-infinity', 1, 1, '1 s')`: "relay",
 			`SELECT FROM postrider.timer`:                                         "relay viewer operator",
+			`SELECT FROM postrider.cron`:                                          "relay viewer operator",
+			`INSERT INTO postrider.cron SELECT * FROM postrider.cron`:             "relay",
+			`UPDATE postrider.cron SET route = ''`:                                "relay",
+			`SELECT postrider.cron_enqueue('t', '', now(), gen_random_uuid())`:    "relay",
 			`DELETE FROM postrider.timer`:                                         "operator",
 		} {
 			for role, handle := range handles {

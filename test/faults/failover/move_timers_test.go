@@ -14,9 +14,9 @@ const scheduleTwoTimers = `SELECT postrider.schedule(topic => 'orders', payload 
 func TestTheStepsForAMoveCopyTimers(t *testing.T) {
 	t.Parallel()
 	m := newMove(t, 0)
-	m.old.exec(scheduleTwoTimers)
+	m.old.exec(scheduleTwoTimers, saveDueSchedule)
 	m.shell(block(t, "operate/move.md", "With logical replication", "sh"))
-	m.next.await(`(SELECT count(*) = 2 FROM postrider.timer)`)
+	m.next.await(`(SELECT count(*) = 2 FROM postrider.timer) AND EXISTS (TABLE postrider.cron)`)
 }
 
 func TestTheStepsForAnotherSchemaMoveTimers(t *testing.T) {

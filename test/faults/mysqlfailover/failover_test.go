@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
+
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
@@ -24,7 +26,8 @@ type scene struct {
 	*testing.T
 	old                    database
 	gate                   *dbgate.Gate
-	queue                  sync.RWMutex // new connections wait while it is locked
+	login                  *mysql.Config // through the gate
+	queue                  sync.RWMutex  // new connections wait while it is locked
 	relays                 []*running
 	healthy, blocked, slow destination
 }
@@ -42,6 +45,7 @@ func newScene(t *testing.T, old database, relays int, lease time.Duration) *scen
 		defer s.queue.RUnlock()
 		return net.Dial(network, address)
 	}
+	s.login = login
 	for i := range relays {
 		s.relays = append(s.relays, start(t, relay.Config{
 			Store: open(t, login), Owner: fmt.Sprint(i), Lease: lease, Retention: relay.Retention{Sent: time.Nanosecond},
@@ -156,15 +160,18 @@ func TestFailoverToALaggingReplica(t *testing.T) {
 				r.catchUp()
 				s := newScene(t, old, relays, lease)
 				s.old.write(burst)
+				s.old.exec(dueScheduleSQL)
 				r.catchUp()
 				s.old.write(burst) // the replica may get it, with or without its numbers
 				r.lag()
 				written := s.writeInVain()
+				runs := s.sendARun()
 				r.promote()
 				next := s.reuseNumbers(replica, written)
 				s.gate.LeadTo(t, mysqltest.URL(next.login))
 				demote(s)
 				s.check(next)
+				runs.expectRepeat(t)
 			})
 		}
 		readOnly := func(s *scene) {

@@ -30,11 +30,14 @@ type life struct {
 func (l *life) relay(owner string, store relay.Store) *running {
 	route := l.to.route("renamed")
 	route.Continue = "main"
-	return start(l.t, relay.Config{Store: store, Owner: owner, Lease: frozenLease, Routes: []relay.Route{route}, Retention: relay.Retention{Sent: time.Nanosecond}})
+	return start(l.t, relay.Config{
+		Store: store, Owner: owner, Lease: frozenLease, Routes: []relay.Route{route}, Retention: relay.Retention{Sent: time.Nanosecond},
+		Schedules: []relay.Schedule{yearly},
+	})
 }
 
-// live lets a relay rename a route, take the lease, number, send, park, clean and stop. It returns
-// early if judge freezes the relay.
+// live lets a relay rename a route, take the lease, enqueue a run, number, send, park, clean and stop.
+// It returns early if judge freezes the relay.
 func live(t *testing.T, f mysqltest.Flavor, within bool, judge func(statement) bool) *life {
 	l := &life{database: migrated(t, mysqltest.Database(t, f), 1)}
 	l.within = within
@@ -42,6 +45,7 @@ func live(t *testing.T, f mysqltest.Flavor, within bool, judge func(statement) b
 	l.exec(`INSERT INTO postrider_cursor (route, shard, token, owner, expires, started, pos, unsettled, topics) VALUES ('main', 0, 1, '', 0, 0, 0, '[]', '["**"]')`)
 	l.exec(`INSERT INTO postrider_outbox (topic, message_key, payload, not_before)
 		VALUES ('t', 'k', 'refuse', NULL), ('t', 'k', 'blocked', NULL), ('t', '', 'later', '2999-01-01')`)
+	l.exec(dueScheduleSQL)
 	login := l.login.Clone()
 	login.DialFunc = l.dial
 	store := open(t, login)
@@ -52,16 +56,19 @@ func live(t *testing.T, f mysqltest.Flavor, within bool, judge func(statement) b
 		await(t, what, func() bool { return l.frozen.Load() || done() })
 		return !l.frozen.Load()
 	}
-	if !until("it parks", func() bool { return l.number(`SELECT count(*) FROM postrider_parked`) == 3 }) {
+	if !until("it parks", func() bool { return l.number(`SELECT count(*) FROM postrider_parked`) == 3 && l.hasRun() }) {
 		return l
 	}
 	l.write(1)
-	if until("it cleans", func() bool { return l.settled() && l.number(`SELECT count(*) FROM postrider_log_0 WHERE seq = 4`) == 0 }) {
+	if until("it cleans", func() bool { return l.settled() && l.number(`SELECT count(*) FROM postrider_log_0 WHERE seq = 5`) == 0 }) {
 		l.first.stop()
 		until("it stops", l.first.ended.Load)
 	}
 	return l
 }
+
+// hasRun reports whether the schedule's run has been enqueued.
+func (l *life) hasRun() bool { return l.number(`SELECT count(last_run) FROM postrider_cron`) == 1 }
 
 // settled reports whether the outcome of each message is saved.
 func (l *life) settled() bool {
@@ -92,6 +99,7 @@ func (l *life) inTheWay() (yes bool, err error) {
 func (l *life) replace() {
 	l.relay("second", open(l.t, l.login))
 	programs.WithinTwoLeases(l.t, frozenLease, l.inTheWay, l.flows)
+	await(l.t, "the run is enqueued", l.hasRun)
 	l.thaw()
 	l.flows()
 	if _, sent := l.to.places.Load("blocked"); sent {
