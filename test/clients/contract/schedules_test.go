@@ -31,6 +31,7 @@ func TestEachTimeOfAScheduleHasOneRun(t *testing.T) {
 	eachAlsoOnMySQLAndSQLite(t, withCron, func(t *testing.T, v variant, db *database) {
 		first := time.Now().Add(-3 * time.Hour).Truncate(time.Minute)
 		failing := v.start(db, daily(first, reject("the disk is full")))
+		failing.awaitReady() // list refuses a route that has not begun
 		db.await(1, "SELECT count(*) FROM @cron")
 		failing.stop()
 		db.setScheduleBack()
