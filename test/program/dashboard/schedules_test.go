@@ -32,7 +32,7 @@ func TestOverviewListsSchedules(t *testing.T) {
 	server := programs.Start(t, programs.Environment(t, "POSTRIDER_DB="+d.URL, programs.WithToken), d.Binary, "dashboard", "--http", "127.0.0.1:0")
 	c := newClient(t, server.Said("url="))
 	c.api("GET /status", "", 200, `"time_zone":"Asia/Tokyo"`, `"last_run_at"`, `"topic":"job-98"`, `"schedules_overdue"`)
-	c.page("", 200, topic+"</a>", "Asia/Tokyo", "due for", "the next 20 of 100 schedules", "is overdue by")
+	c.page("", 200, topic+"</a>", "Asia/Tokyo", " late</span>", "the next 20 of 100 schedules", "is overdue by")
 	if _, page := c.do("GET", "", ""); strings.Contains(page, "<script>alert") {
 		t.Errorf("the topic is not escaped: %s", page)
 	}
