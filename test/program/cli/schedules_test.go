@@ -20,13 +20,14 @@ import (
 // scheduled is a deployment with the route jobs, which sends to a webhook.
 type scheduled struct {
 	*deployment.Deployment
+	route   string // the keys that name it
 	to      string
 	got     programs.Output
 	refuses atomic.Bool
 }
 
 func newScheduled(d *deployment.Deployment) *scheduled {
-	s := &scheduled{Deployment: d}
+	s := &scheduled{Deployment: d, route: "name: jobs"}
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.refuses.Load() {
 			w.WriteHeader(http.StatusBadRequest)
@@ -42,7 +43,7 @@ func newScheduled(d *deployment.Deployment) *scheduled {
 
 // config returns the flag for a file with the route and more lines.
 func (s *scheduled) config(more string) string {
-	text := fmt.Sprintf("routes: [{name: jobs, topics: [cleanup], to: %q, retry: {max_attempts: 1}}]\n%s", s.to, more)
+	text := fmt.Sprintf("routes: [{%s, topics: [cleanup], to: %q, retry: {max_attempts: 1}}]\n%s", s.route, s.to, more)
 	return " --config=" + write(s.T, s.T.TempDir(), "p.yaml", text)
 }
 
@@ -108,6 +109,16 @@ func TestAScheduleOfTheFile(t *testing.T) {
 	})
 }
 
+func TestAScheduleOutlastsTheRenameOfItsRoute(t *testing.T) {
+	t.Parallel()
+	s := newScheduled(deployment.New(t, "sqlite:"+filepath.Join(t.TempDir(), "shop.db")))
+	s.Run(0, "relay --once"+s.yearly(0))
+	s.route = "name: chores, continue: jobs"
+	s.Run(0, "relay --once"+s.yearly(0))
+	s.miss()
+	s.Run(0, "status --json", `"earlier_names"`, `"schedules_overdue"`)
+}
+
 func TestFailedAndSupersededRuns(t *testing.T) {
 	deployment.Each(t, func(d *deployment.Deployment) {
 		s := newScheduled(d)
@@ -141,7 +152,7 @@ func TestFailedAndSupersededRuns(t *testing.T) {
 	})
 }
 
-func TestStatusWithoutTheTableOfSchedules(t *testing.T) {
+func TestARoleThatMayNotReadSchedules(t *testing.T) {
 	t.Parallel()
 	db := leastPrivileged(t, "wal_level=replica")
 	s := newScheduled(deployment.New(t, db.owner))
