@@ -10,9 +10,9 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// Reset deletes all messages, timers and inbox records, so that a test starts clean in a database that earlier tests have
-// used. It is only for test databases, and fails the test if a relay or worker is running there. db is as for [Drain],
-// but no *memstore.Store.
+// Reset deletes all messages, timers, schedules and inbox records, so that a test starts clean in a database that earlier
+// tests have used. It is only for test databases, and fails the test if a relay or worker is running there. db is as for
+// [Drain], but no *memstore.Store.
 func Reset(t testing.TB, db any) {
 	t.Helper()
 	Schema("").Reset(t, db)
@@ -43,7 +43,7 @@ type layout struct {
 }
 
 // dataTables leaves out the message tables. The routes' positions go too, because they refer to the messages.
-var dataTables = []string{"parked", "receipt", "cursor", "timer", "inbox"}
+var dataTables = []string{"parked", "receipt", "cursor", "timer", "cron", "inbox"}
 
 const (
 	runningSQL = `SELECT owner FROM %s WHERE %s UNION ALL SELECT owner FROM %s WHERE %s`
@@ -53,8 +53,8 @@ const (
 )
 
 func postgresLayout(query queryFunc, schema pgstore.Schema) layout {
-	// Before the migration that adds this function, the application could have its own table timer in the schema.
-	isMigrated := fmt.Sprintf(`to_regproc(convert_from(decode('%x', 'hex'), 'UTF8')) IS NOT NULL`, schema.Table("commit_install"))
+	// Before the migration that adds this function, the application could have its own table cron in the schema.
+	isMigrated := fmt.Sprintf(`to_regproc(convert_from(decode('%x', 'hex'), 'UTF8')) IS NOT NULL`, schema.Table("cron_enqueue"))
 	return layout{query, schema.Table, []string{"gap", "mark"}, `expires > clock_timestamp()`, `lease_until > clock_timestamp()`, isMigrated}
 }
 

@@ -56,18 +56,31 @@ func TestResetSparesARunningWorker(t *testing.T) {
 		handled <- struct{}{}
 		return nil
 	})
+	yearly := postrider.NewTopic[postrider.Run]("yearly").HandleWithoutTx("yearly", func(context.Context, postrider.Received[postrider.Run]) error {
+		return nil
+	}).Cron("@yearly", "")
+	schedules := func() (n int) {
+		check(t, pool.QueryRow(t.Context(), `SELECT count(*) FROM postrider.cron`).Scan(&n))
+		return n
+	}
 	// The second worker shows that the outbox still works.
 	for range 2 {
 		check(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error { return orders.Enqueue(t.Context(), tx, "k", 1) }))
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() {
-			ended <- postrider.Work(ctx, pool, postrider.Options{Logger: slog.New(slog.DiscardHandler)}, handler)
+			ended <- postrider.Work(ctx, pool, postrider.Options{Logger: slog.New(slog.DiscardHandler)}, handler, yearly)
 		}()
 		<-handled
+		for schedules() == 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
 		wantFailure(t, "is running on this database", func(t testing.TB) { outboxtest.Reset(t, pool) })
 		stop()
 		check(t, <-ended)
 		outboxtest.Reset(t, pool)
+		if schedules() > 0 {
+			t.Error("the schedule is left, so the next test's worker could make up for its times")
+		}
 	}
 }
