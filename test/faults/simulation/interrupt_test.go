@@ -32,8 +32,7 @@ func busyPlan(i interrupt) plan {
 
 // changedSchedules has a deploy that changes one schedule and removes another, shortly before a time of both.
 func changedSchedules(i interrupt) plan {
-	routes := withSchedule([]int{0}, []int{0, 30})
-	routes[0].Schedules = append(routes[0].Schedules, schedule{Topic: "b", Minutes: []int{0}})
+	routes := withSchedules(schedule{Topic: "a", Minutes: []int{0}, Next: []int{0, 30}}, schedule{Topic: "b", Minutes: []int{0}})
 	return plan{Relays: 2, Routes: routes, Runs: cronRuns{FirstMinute: 10 * time.Second}, Steps: []step{
 		{Do: i},
 		{time.Second, deploy{Change: "Cron", Overlap: time.Second}},

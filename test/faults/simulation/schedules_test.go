@@ -158,17 +158,38 @@ func generateSchedules(r *rand.Rand, p *plan) (steps []step) {
 	return steps
 }
 
-// withSchedule returns a handler whose relays have a schedule for the topic a.
-func withSchedule(minutes, next []int) []route {
+// withSchedules returns a handler for the topic a, whose relays have schedules.
+func withSchedules(all ...schedule) []route {
 	routes := oneRoute(relay.Route{}, handler, receiver{})
-	routes[0].Schedules = []schedule{{Topic: "a", Minutes: minutes, Next: next}}
+	routes[0].Schedules = all
 	return routes
 }
 
+// twoRuns has a run after 5 s, and another after 65 s. Its load keeps the plan from ending sooner.
+func twoRuns(takes time.Duration, first answer, steps ...step) plan {
+	return plan{
+		Routes: withSchedules(schedule{Topic: "a", Minutes: []int{0, 1}}), Steps: append(steps, step{70 * time.Second, burst("m", 1, 1)}),
+		Runs: cronRuns{FirstMinute: 5 * time.Second, Takes: takes, Answers: []answer{first, accepted}},
+	}
+}
+
+// pastTimes has a changed expression that must not reach back, one that must, and a new one that must not.
+var pastTimes = withSchedules(
+	schedule{Topic: "a", Minutes: []int{-9, -8}, Next: []int{-3}},
+	schedule{Topic: "b", Minutes: []int{-9}, Next: []int{-1}},
+	schedule{Topic: "c", Next: []int{-1}},
+)
+
 var schedulePlans = []directed{
 	// It waits for no minute, so it is quick in real time.
-	{name: "a-missed-run-meets-faults", plan: plan{
-		Relays: 3, Routes: withSchedule([]int{-4, -3}, []int{-2, -1}), Runs: cronRuns{Absent: time.Hour, Answers: []answer{permanent}},
-		Steps: []step{{Do: kill{}}, {2 * time.Second, deploy{Change: "Cron", Overlap: time.Second}}},
+	{name: "missed-runs-meet-a-deploy", plan: plan{
+		Relays: 3, Routes: pastTimes, Runs: cronRuns{FirstMinute: 40 * time.Second, Absent: time.Hour, Answers: []answer{permanent}},
+		Steps: []step{{Do: kill{}}, {2 * time.Second, deploy{Change: "Cron", Overlap: 10 * time.Second}}},
 	}},
+	{name: "a-failover-loses-a-run", on: onMemory, plan: twoRuns(0, accepted, step{55 * time.Second, lossyFailover{}})},
+	{name: "a-slow-run-snoozes", on: onMemory, plan: twoRuns(70*time.Second, snoozed)},
+	{name: "a-slow-run-spends-an-attempt", on: onMemory, plan: twoRuns(70*time.Second, retryable)},
+	{name: "a-slow-run-meets-a-crash", on: onMemory, plan: twoRuns(90*time.Second, accepted, step{70 * time.Second, kill{}})},
+	{name: "a-slow-run-meets-a-deploy", on: onMemory, plan: twoRuns(5*time.Minute, accepted, step{70 * time.Second, deploy{Change: "To", Overlap: time.Second}})},
+	{name: "a-run-is-retried-during-the-next", on: onMemory, plan: twoRuns(20*time.Second, permanent, step{70 * time.Second, act{Action: admin.Retry, Percent: 100}})},
 }
