@@ -112,11 +112,19 @@ func (c *checker) runBeside(route int, a call, key []*message) *message {
 	for _, other := range key {
 		startsDuring := func(b *attempt) bool {
 			inSameCall := b.by == a.by && b.from == a.from && (a.batch > 0 || !a.by.routes[route].Mode.perMessage())
-			return a.from <= b.from && b.from < a.to && !inSameCall && !c.mayHaveLostLease(b)
+			return a.from <= b.from && b.from < a.to && !inSameCall && !c.mayHaveLostLease(b) && !mayMissLeftCall(route, a, call{b, other})
 		}
 		if other.isRun() && other != a.message && slices.ContainsFunc(other.on[route].attempts, startsDuring) {
 			return other
 		}
 	}
 	return nil
+}
+
+// mayMissLeftCall reports whether a run has started beside a left call, and one of the two has no place in its key.
+//
+// Guarantee 15: "unless a handover has left one of the two calls behind".
+func mayMissLeftCall(route int, running, next call) bool {
+	hasNoPlace := func(a call) bool { return a.replay != 0 || a.message.on[route].did(admin.Retry, span{0, a.from}) }
+	return running.leftAt > 0 && running.leftAt <= next.from && (hasNoPlace(running) || hasNoPlace(next))
 }
