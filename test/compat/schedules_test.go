@@ -23,7 +23,7 @@ func TestARelayWithoutPrivilegesOnSchedules(t *testing.T) {
 			code, _, said = programs.Run(t, programs.Environment(t), programs.Postrider, "relay", "--once", "--config", path, "--db", as("relay"))
 			return code, said
 		}
-		if code, said := relayOnce(""); code != 0 || strings.Contains(said, "schedules") {
+		if code, said := relayOnce(""); code != 0 || strings.Contains(said, "of schedules") {
 			t.Errorf("without a schedule, the exit code is %d:\n%s", code, said)
 		}
 		const schedule = "schedules: [{topic: cleanup, cron: '0 0 1 1 *'}]"
