@@ -103,7 +103,7 @@ func finishJobs(t *testing.T, version, kind string, effectsBefore, effectsAfter 
 	if kind != "sqlite" {
 		as = releasedRoles(t, version, db)
 	}
-	succeed(t, as("owner"), "migrate", "up")
+	migrateAsOwner(t, version, db, as)
 	_, handle := openWriter(t, db)
 	const effectsSQL = `SELECT job, n, earlier FROM job_effects`
 	expectColumn(t, handle, effectsSQL, effectsBefore...)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
@@ -49,7 +50,11 @@ func TestRollingUpgradeAndNewTopic(t *testing.T) {
 				}
 			}
 		})
-		succeed(d.T, as("owner"), "migrate", "up")
+		migrator := as("owner")
+		if mysqlurl.Is(db) {
+			migrator = db // the released owner may not create a new table
+		}
+		succeed(d.T, migrator, "migrate", "up")
 		roll(programs.Postrider, "mail")
 		roll(programs.Postrider, "mail, sms")
 		roll(previous, "mail, sms")

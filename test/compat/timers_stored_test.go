@@ -27,7 +27,7 @@ func TestReleasedTimers(t *testing.T) {
 		if kind != "sqlite" {
 			as = releasedRoles(t, version, db)
 		}
-		succeed(t, as("owner"), "migrate", "up")
+		migrateAsOwner(t, version, db, as)
 		ctx := t.Context()
 		writer, handle := openWriter(t, as("writer"))
 		cancel := func(key string, want bool) {
