@@ -27,7 +27,7 @@ const giveUpError = "give-up: "
 func (m *message) event() contract.Event { return contract.Event{Topic: m.topic, Type: m.eventType} }
 
 func (r route) lacksFunction(e contract.Event) bool {
-	return r.Mode == handler && r.LacksAddedType && e.Type == addedType
+	return r.Mode == handler && r.LacksAddedType && e.Type != "" // it lacks the types of timers too
 }
 
 // events returns what the handler tells its relay.

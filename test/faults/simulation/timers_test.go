@@ -137,7 +137,7 @@ func succeed(waiting, next *timer, now time.Duration) {
 
 func (l timerLoad) schedule(w *world, tx timerTx, name timers.Name, payload string, waiting *timer, delay time.Duration) *timer {
 	m := &message{
-		id: uuid.New(), name: payload, topic: name.Topic, key: name.Key, load: l.Name,
+		id: uuid.New(), name: payload, topic: name.Topic, key: name.Key, eventType: name.Type, load: l.Name,
 		tx: &transaction{span: span{forever, forever}}, on: make([]delivery, len(w.plan.Routes)),
 	}
 	// In steps of 100 ms, some due times are equal, and no store rounds others to the same.
