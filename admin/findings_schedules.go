@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/postrider/postrider/internal/db/schedules"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
@@ -21,14 +22,20 @@ var (
 // scheduleFindings returns what is wrong with the schedules. Each cause has one finding, however many schedules it affects.
 func (s *Status) scheduleFindings(maxAge time.Duration) (all []Finding) {
 	var unserved, served []ScheduleStatus // of the overdue ones
+	var ahead []string
 	for _, one := range s.Schedules {
 		switch {
+		case one.reached.After(s.At.Add(schedules.ClockSlack)):
+			ahead = append(ahead, phrase.Name(one.Topic))
 		case Age(one.NextRun, s.At) <= maxAge:
 		case len(one.Relays) == 0:
 			unserved = append(unserved, one)
 		default:
 			served = append(served, one)
 		}
+	}
+	if ahead != nil {
+		all = append(all, schedulesAhead(ahead))
 	}
 	if unserved != nil {
 		all = append(all, s.overdueWithoutRelay(unserved))
@@ -60,7 +67,8 @@ func (s *Status) overdueWithoutRelay(overdue []ScheduleStatus) Finding {
 	f, _ := s.overdueSchedules(overdue)
 	f.describe(phrase.Fact("No relay or worker with "+phrase.Choose(len(overdue), "this schedule", "these schedules")+" is running."), onlyNewestRuns)
 	f.advise(phrase.Say("Start the relay or worker that has the schedule. If another program starts it with --once, check that it still does."),
-		phrase.Say("If you have removed the schedule, this ends when its relay or worker starts without it."))
+		phrase.Say("If you have removed the schedule, this ends when its relay or worker starts without it. "+
+			"If you have removed its handler or route too, retire that with route remove."))
 	return f
 }
 
@@ -87,6 +95,16 @@ func cannotEnqueueRuns(failing []RelayStatus) Finding {
 	}
 	f.describe(phrase.Fact("A schedule gets no runs unless another relay has it."), onlyNewestRuns)
 	f.advise(fixScheduleError)
+	return f
+}
+
+func schedulesAhead(topics []string) Finding {
+	f := Finding{Kind: KindSchedulesFailing, Bad: true}
+	f.Title = phrase.Choose(len(topics), "the schedule of topic ", "the schedules of the topics ") + phrase.List(topics) +
+		phrase.Choose(len(topics), " is", " are") + " ahead of the database's clock"
+	f.describe(phrase.Fact("The clock has been ahead, or is behind now."), phrase.Fact("Times up to the recorded one get no run."))
+	f.advise(phrase.Say("Correct the clock. If this remains, delete the topic's row from the table cron, or postrider_cron on MySQL and SQLite. " +
+		"The schedule continues with its next time."))
 	return f
 }
 

@@ -20,6 +20,8 @@ type ScheduleStatus struct {
 	NextRun time.Time `json:"next_run_at,omitzero"`
 	// Relays are the running relays that have the schedule.
 	Relays []string `json:"relays"`
+
+	reached time.Time
 }
 
 // AddSchedules fills in Schedules. Call it after AddReport, while the routes have their stored names. Applications do
@@ -37,7 +39,7 @@ func (s *Status) AddSchedules(rows []schedules.Row) {
 		if len(reports) == 0 && !orphaned[row.Route] {
 			continue
 		}
-		one := ScheduleStatus{Topic: row.Topic, LastRun: row.LastRun.UTC(), Relays: []string{}}
+		one := ScheduleStatus{Topic: row.Topic, LastRun: row.LastRun.UTC(), Relays: []string{}, reached: row.Reached}
 		consider := func(times schedules.Times) {
 			if next := parsed.next(times, row.Reached); one.NextRun.IsZero() || (!next.IsZero() && next.Before(one.NextRun)) {
 				one.Cron, one.TimeZone, one.NextRun = times.Cron, times.TimeZone, next

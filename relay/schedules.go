@@ -22,20 +22,20 @@ const (
 	schedulesAtLeastEvery = 24 * time.Hour
 )
 
-// scheduleLoop enqueues the runs of the relay's schedules. It asks the store only when a time has come, and when a lease was taken.
-// There is no leader: all relays with a schedule try, and the store lets one succeed. See docs/design/schedules.md.
+// scheduleLoop enqueues the runs of the relay's schedules. It asks the store only when a time has come, a lease was taken or
+// the roster has changed. There is no leader: all relays with a schedule try, and the store lets one succeed. See
+// docs/design/schedules.md.
 type scheduleLoop struct {
 	relay *Relay
 	table schedules.Table
 	own   []recurrence
 
-	// mayBeStale is set by a new lease. Each failover and restore is followed by one, and may have taken a run back.
+	// mayBeStale is set by a new lease, which follows each failover, and by a change of the roster, as in a deploy.
 	mayBeStale atomic.Bool
 	newest     newestRuns
 
 	// Only one goroutine at a time checks, and uses these fields.
 	began    time.Time // the store's time at the first read
-	declared bool      // the store has had the relay's expressions
 	due      time.Time // of the next run, by this process's clock; zero: there is none
 	failures int       // failed checks in a row
 	warned   bool      // a warning about them has been logged
@@ -46,15 +46,15 @@ type scheduleLoop struct {
 
 // run enqueues runs until ctx ends.
 func (l *scheduleLoop) run(ctx context.Context) {
-	l.begin(ctx)
-	if len(l.own) == 0 {
-		return
+	if len(l.own) > 0 {
+		l.logFirstTime()
+		l.relay.timers.awaitPositions(ctx)
 	}
-	l.logFirstTime()
-	l.relay.timers.awaitPositions(ctx)
 	for ctx.Err() == nil {
 		switch _, err := l.check(ctx); {
-		case err == nil:
+		case errors.Is(err, schedules.ErrDenied) && len(l.own) == 0:
+			return
+		case err == nil || len(l.own) == 0:
 			l.awaitNext(ctx)
 		case errors.Is(err, schedules.ErrDenied):
 			backoff.Pause(ctx, deniedEvery)
@@ -87,17 +87,15 @@ func (l *scheduleLoop) awaitNext(ctx context.Context) {
 	}
 }
 
-// check enqueues the runs that are due, and reports whether there were any. It logs its result.
+// check enqueues the runs that are due, and reports whether there were any. It logs its result, unless the relay has no schedule.
 func (l *scheduleLoop) check(ctx context.Context) (anyDue bool, err error) {
-	if len(l.own) == 0 {
-		return false, nil
-	}
 	call, cancel := context.WithTimeout(ctx, fireTimeout)
 	defer cancel()
 	l.mayBeStale.Store(false)
 	began := time.Now()
 	anyDue, err = l.enqueueDue(call)
-	if cutShort := ctx.Err() != nil && time.Since(began) < hangsAfter; err == nil || !cutShort {
+	cutShort := err != nil && ctx.Err() != nil && time.Since(began) < hangsAfter
+	if len(l.own) > 0 && !cutShort {
 		l.note(err)
 	}
 	return anyDue, err
@@ -151,7 +149,7 @@ func (l *scheduleLoop) read(ctx context.Context) (map[string]schedules.Row, time
 	rows := make(map[string]schedules.Row, len(all))
 	for _, row := range all {
 		rows[row.Topic] = row
-		l.newest.note(row.Topic, row.LastRun)
+		l.newest.note(row.Topic, row.LastRun, now)
 	}
 	return rows, now, nil
 }

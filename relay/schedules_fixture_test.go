@@ -160,3 +160,21 @@ func (f *scheduleFixture) retry(state outbox.State) {
 		f.t.Fatal(err)
 	}
 }
+
+// wantProblem checks that status has one bad finding with that text in its title, or none if the text is empty.
+func (f *scheduleFixture) wantProblem(text string) {
+	f.t.Helper()
+	status, err := f.operator().Status(f.t.Context(), admin.StatusOptions{})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	var titles []string
+	for _, finding := range status.Findings(time.Minute) {
+		if finding.Bad {
+			titles = append(titles, finding.Title)
+		}
+	}
+	if len(titles) != min(len(text), 1) || !strings.Contains(strings.Join(titles, ""), text) {
+		f.t.Errorf("the problems are %q, want %q", titles, text)
+	}
+}

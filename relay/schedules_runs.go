@@ -22,14 +22,15 @@ type newestRuns struct {
 	at map[string]time.Time
 }
 
-// note records a run, and returns the time of the newest one.
-func (n *newestRuns) note(topic string, at time.Time) (newest time.Time) {
+// note records a run, and returns the time of the newest one. It forgets a run from when the store's clock was ahead, which
+// would supersede all true ones.
+func (n *newestRuns) note(topic string, at, now time.Time) (newest time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.at == nil {
 		n.at = map[string]time.Time{}
 	}
-	if at.After(n.at[topic]) {
+	if known := n.at[topic]; at.After(known) || known.After(now.Add(schedules.ClockSlack)) {
 		n.at[topic] = at
 	}
 	return n.at[topic]
@@ -41,7 +42,7 @@ func (w *worker) noteRun(d *Delivery) {
 	if !isRun {
 		return
 	}
-	w.r.relay.schedules.newest.note(d.Message.Topic, at)
+	w.r.relay.schedules.newest.note(d.Message.Topic, at, w.lease.StoreTime())
 	if _, known := w.firstRuns[d.Message.Topic]; !known && d.State == outbox.StatePending && d.Place != PlaceNone {
 		w.firstRuns[d.Message.Topic] = d.Seq
 	}
@@ -59,7 +60,8 @@ func (w *worker) isSuperseded(it *item) bool {
 	mayHaveCrashed := w.lease.Deaths() > 0 && w.firstRuns[d.Message.Topic] == d.Seq
 	// Retried is also true after a snooze, and ends when the run is parked again. One that had ended stays without a place.
 	isAskedFor := d.Retried || d.Place == PlaceNone || d.Message.Replay != 0
-	return !hasBegun && !mayHaveCrashed && !isAskedFor && w.r.relay.schedules.newest.note(d.Message.Topic, at).After(at)
+	newest := w.r.relay.schedules.newest.note(d.Message.Topic, at, w.lease.StoreTime())
+	return !hasBegun && !mayHaveCrashed && !isAskedFor && newest.After(at)
 }
 
 // hidesThatRunBegan reports whether a left call's outcome would make its run look as if it had never been called.

@@ -107,8 +107,9 @@ func TestAChangeLooksBackOnlyAMinute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+				time.Sleep(4 * time.Hour)
 				f.once(f.config("0 3 * * *"))
-				time.Sleep(20*time.Hour + 30*time.Second)
+				time.Sleep(16*time.Hour + 30*time.Second)
 				changed := f.config(c.expression)
 				changed.Schedules[0].TimeZone = c.zone
 				f.once(changed)
@@ -118,6 +119,67 @@ func TestAChangeLooksBackOnlyAMinute(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAChangeCancelsNoRunThatIsOwed(t *testing.T) {
+	for changed, want := range map[string]string{"0 3,15 * * *": "03:00", "00 03 * * *": "03:00", "0 1,9 * * *": "", "10 3 * * *": "03:10"} {
+		withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+			f.once(f.config("0 3 * * *"))
+			time.Sleep(210 * time.Minute)
+			f.once(f.config(changed))
+			f.wantRuns(want)
+		})
+	}
+}
+
+// The canary has a route of its own, so that no lease moves.
+func TestACanaryLeavesNothingInTheTable(t *testing.T) {
+	withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+		stop := f.start(f.config("0 1 * * *"))
+		time.Sleep(10 * time.Minute)
+		canary := f.config("20 1 * * *")
+		canary.Routes[0] = orders(&timerFixture{})
+		stopCanary := f.start(canary)
+		time.Sleep(time.Minute)
+		stopCanary()
+		time.Sleep(47 * time.Minute)
+		stop()
+		time.Sleep(10 * time.Minute)
+		f.wantProblem("is overdue")
+		f.work("0 1 * * *", time.Minute)
+		f.wantRuns("01:00")
+	})
+}
+
+func TestStatusExpectsWhatTheLastWorkerHad(t *testing.T) {
+	for _, c := range []struct{ stays, leaves, problem string }{{"*/10 * * * *", "", "is overdue"}, {"", "*/10 * * * *", ""}} {
+		withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+			stop := f.start(f.config(c.stays))
+			time.Sleep(time.Minute)
+			f.work(c.leaves, time.Minute)
+			time.Sleep(time.Minute)
+			stop()
+			time.Sleep(time.Hour)
+			f.wantProblem(c.problem)
+		})
+	}
+}
+
+func TestAClockThatWasAheadIsAProblemUntilItsRowIsDeleted(t *testing.T) {
+	withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+		f.start(f.config("* * * * *"))
+		time.Sleep(time.Second)
+		rows, now, _ := f.Store.Schedules().Read(t.Context())
+		if err := f.Store.Schedules().Enqueue(t.Context(), []schedules.Run{schedules.RunOf(&rows[0], "", now.Add(24*time.Hour))}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(130 * time.Second)
+		f.wantProblem("is ahead of the database's clock")
+		// The store cannot delete a row, so this enqueues the run that would follow.
+		enqueue(t, f.Store, schedules.RunOf(&rows[0], "", now.Add(119*time.Second)).Message())
+		time.Sleep(time.Second)
+		f.wantRuns("Jan2 00:00, 00:02")
+	})
 }
 
 func TestARemovedScheduleDoesNotRunAgain(t *testing.T) {

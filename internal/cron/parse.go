@@ -122,7 +122,7 @@ func plainWeekdays(field string) (string, error) {
 		switch {
 		case step != "":
 			return "", fmt.Errorf("the range %s has a step, and ends on Sunday: list its days, as in 1,3,5,7", entry)
-		case first == last:
+		case sunday.MatchString(first) && (first == last || last != "7"):
 			entries[i] = first
 		default:
 			entries[i] = first + "-6,0"

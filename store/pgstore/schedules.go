@@ -86,6 +86,9 @@ func (t scheduleTable) Enqueue(ctx context.Context, runs []schedules.Run) error 
 // standard_conforming_strings, which ownNamesSQL sets.
 func (t scheduleTable) change(ctx context.Context, action, sql string, args ...any) error {
 	return scheduleError(action, pgtx.Run(ctx, t.db, pgtx.Write.With(durableSQL).With(ownNamesSQL), pgtx.Patience, func(tx pgx.Tx) error {
+		if err := refuseSubscriber(ctx, tx, t.schema, "cron"); err != nil {
+			return err
+		}
 		_, err := tx.Exec(ctx, t.schema.sql(sql), append([]any{pgx.QueryExecModeSimpleProtocol}, args...)...)
 		return err
 	}))

@@ -17,6 +17,10 @@ import (
 // ErrDenied means that the role lacks a privilege on the table. Everything except schedules still works.
 var ErrDenied = errors.New("this role has no privileges on the table of schedules")
 
+// ClockSlack is how far a stored time may lie ahead, as after a failover to a server whose clock is behind. A later one
+// means that the clock was wrong.
+const ClockSlack = 5 * time.Minute
+
 // Times says when a schedule runs.
 type Times struct {
 	// Cron is the expression, with single spaces.
@@ -33,8 +37,8 @@ type Row struct {
 	ID uuid.UUID
 	// Times are those of the relay that has declared the schedule last.
 	Times
-	// Route is the stored name of one route of that relay. It is empty if a relay has since started with the route, but
-	// without the schedule.
+	// Route is the stored name of one route of that relay. It is empty if a relay has since served the route without
+	// the schedule.
 	Route string
 	// Reached is the time up to which no further run is enqueued. It never decreases.
 	Reached time.Time

@@ -29,6 +29,9 @@ func scheduleExamples() []Example {
 		example("schedules: overdue without an error").with(missed("purge")),
 		example("schedules: overdue after an error").with(missed("export")).with(runsDenied),
 		example("schedules: a relay reports an error").with(runsDenied),
+		example("schedules: the clock was ahead", route("cleanup", handler, orphaned)).with(func(s *admin.Status) {
+			s.AddSchedules([]schedules.Row{{Topic: "cleanup", Times: nightly, Route: "cleanup", Reached: ago(-48 * time.Hour)}})
+		}),
 		example("schedules: relays disagree").with(func(s *admin.Status) {
 			s.Relays[0].Schedules = []schedules.Report{{Topic: "backup", Times: nightly}}
 			s.Relays = append(s.Relays, admin.RelayStatus{

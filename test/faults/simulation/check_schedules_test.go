@@ -84,7 +84,7 @@ func (c *checker) wrongRun(earlier []*cronRun, r *cronRun) string {
 }
 
 // earliestRun returns how far a run may reach into the past: to the first start with the schedule, and to a minute before
-// a start that has changed the expression.
+// a start that has changed the expression, or else to the first time that the old one had missed.
 func (c *checker) earliestRun(r *cronRun) time.Duration {
 	minutes := r.by.scheduleOf(r.topic).Minutes
 	firstWithSchedule, firstWithMinutes := forever, forever
@@ -104,19 +104,23 @@ func (c *checker) earliestRun(r *cronRun) time.Duration {
 			firstWithMinutes = -absent
 		}
 	}
-	earliest := max(firstWithSchedule, firstWithMinutes-lookBack)
+	earliest, sinceChanges := firstWithMinutes-lookBack, firstWithSchedule
 	for _, d := range c.past.declarations {
-		if d.topic == r.topic && !d.isNew && d.at < r.message.tx.from {
-			earliest = max(earliest, d.by.from-lookBack)
+		if d.topic == r.topic && !d.isNew && d.at <= r.message.tx.from {
+			earliest = min(earliest, d.owed)
+			if d.at < r.message.tx.from {
+				sinceChanges = max(sinceChanges, min(d.by.from-lookBack, d.owed))
+			}
 		}
 	}
-	return earliest
+	return max(earliest, sinceChanges)
 }
 
-// declaredAfter reports whether a schedule is newer than a time, or its expression more than a minute newer.
+// declaredAfter reports whether a schedule is newer than a time, or its expression more than a minute newer while the
+// old one had missed nothing by then.
 func (c *checker) declaredAfter(topic string, at, by time.Duration) bool {
 	return slices.ContainsFunc(c.past.declarations, func(d declaration) bool {
-		return d.topic == topic && (d.isNew && d.at >= at || d.at <= by && d.at >= at+lookBack)
+		return d.topic == topic && (d.isNew && d.at >= at || d.at <= by && d.at >= at+lookBack && d.owed > at)
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/db/schedules"
@@ -29,6 +31,7 @@ type declaration struct {
 	at    time.Duration
 	by    *lifetime // nil: a relay from before the plan
 	isNew bool
+	owed  time.Duration // the first time of the replaced expression that had no run
 }
 
 // scheduleTable is the store's table of schedules, with the faults of the process's connection.
@@ -69,11 +72,23 @@ func (t scheduleTable) Declare(ctx context.Context, rows []schedules.Row) error 
 	return exec(ctx, t.p, "Declare", func() error {
 		return t.change(ctx, declare, func(before, after schedules.Row) {
 			if before.Times != after.Times {
-				w.declarations = append(w.declarations, declaration{after.Topic, w.now(), t.p.lifetime, before.Topic == ""})
+				w.declarations = append(w.declarations, declaration{after.Topic, w.now(), t.p.lifetime, before.Topic == "", w.firstOwed(before)})
 				w.logf("%s declares %q for %s", t.p.name, after.Cron, after.Topic)
 			}
 		})
 	})
+}
+
+// firstOwed returns the first time that a row has not reached. Its expression begins with a list of minutes.
+func (w *world) firstOwed(row schedules.Row) time.Duration {
+	minutes, _, _ := strings.Cut(row.Cron, " ")
+	for i := range time.Duration(60) {
+		at := row.Reached.UTC().Truncate(time.Minute).Add((i + 1) * time.Minute)
+		if slices.Contains(strings.Split(minutes, ","), strconv.Itoa(at.Minute())) {
+			return at.Sub(w.epoch)
+		}
+	}
+	return forever
 }
 
 func (t scheduleTable) Enqueue(ctx context.Context, runs []schedules.Run) error {
