@@ -271,7 +271,7 @@ test('typed options become route settings that the relay accepts', async (t) => 
     order: 'key', onFailure: 'hold', start: 'now', tenantHeader: 'tenant', inboxRetentionDays: 30,
   })];
   assert.deepEqual((await startLine({ pool, handlers, maxAttempts: 4, rate: 1 })).handlers, [{
-    name: 'options', topics: ['options'], timeout_ms: 1500, transaction: false,
+    name: 'options', topics: ['options'], timeout_ms: 1500, transaction: false, schedules: [],
     events: { taken: [{ topic: 'options', type: '' }], ignored: [] },
     route: {
       concurrency: 2, retry: { max_attempts: 4, initial: '500ms', factor: 3, max: '60000ms', jitter: 0 }, rate: 10, total_rate: 20,
