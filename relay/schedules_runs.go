@@ -69,12 +69,20 @@ func (o *Outcome) hidesThatRunBegan() bool {
 	return o.State == outbox.StatePending && o.Attempts == 0 && schedules.IsRun(&o.Delivery.Message)
 }
 
-// wouldOverlapRun reports whether the message is a run, and one in its key's other line has its turn. An operator has then
-// retried or replayed one of the two. Requires route.mu.
+// wouldOverlapRun reports whether the message is a run, and one in its key's other line has its turn, or is in the batch of
+// a message that has. An operator has then retried or replayed one of the two. Requires route.mu.
 func (w *worker) wouldOverlapRun(it *item) bool {
 	if !schedules.IsRun(&it.delivery.Message) {
 		return false
 	}
-	other := w.order.otherHead(it)
-	return other != nil && schedules.IsRun(&other.delivery.Message) && !slices.Contains(w.postponed, other)
+	head := w.order.otherHead(it)
+	if slices.Contains(w.postponed, head) {
+		return false
+	}
+	for other := head; other != nil && (other == head || other.accompanies); other = other.turn.next {
+		if schedules.IsRun(&other.delivery.Message) {
+			return true
+		}
+	}
+	return false
 }

@@ -63,18 +63,23 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 	case e.begun != "":
 		return e.begun
 	}
+	var retriedAt time.Duration // a retry resets the attempts
 	for _, did := range d.actions {
-		if did.kind == admin.Retry && (did.was == outbox.StateFailed || did.was == outbox.StateExpired) && did.to < e.at {
+		if did.kind != admin.Retry || did.to >= e.at {
+			continue
+		}
+		if did.was == outbox.StateFailed || did.was == outbox.StateExpired {
 			return "was retried"
 		}
+		retriedAt = max(retriedAt, did.to)
 	}
 	for _, a := range d.attempts {
 		isCertain := a.batch == 0 && a.to <= e.at && !a.by.faultIn(span{a.from - c.scale(c.plan.lease()), e.at})
 		switch {
-		case !a.answer.costs() && d.mayForgetCall(span{a.to, e.at}):
+		case (!a.answer.costs() || a.to <= retriedAt) && d.mayForgetCall(span{a.to, e.at}):
 		case isCertain && a.answer.isResult() && a.by.routes[route].Mode != runs:
 			return "has had the answer " + string(a.answer)
-		case a.leftAt > 0 && a.cancelled:
+		case a.leftAt > 0 && a.cancelled && a.from < e.at:
 			return "was interrupted by a handover"
 		}
 	}

@@ -191,5 +191,18 @@ var schedulePlans = []directed{
 	{name: "a-slow-run-spends-an-attempt", on: onMemory, plan: twoRuns(70*time.Second, retryable)},
 	{name: "a-slow-run-meets-a-crash", on: onMemory, plan: twoRuns(90*time.Second, accepted, step{70 * time.Second, kill{}})},
 	{name: "a-slow-run-meets-a-deploy", on: onMemory, plan: twoRuns(5*time.Minute, accepted, step{70 * time.Second, deploy{Change: "To", Overlap: time.Second}})},
+	{name: "a-run-is-replayed-while-the-next-follows-in-a-batch", on: onMemory, plan: plan{
+		Seed: 20719, Shards: 1, Relays: 1,
+		Routes: []route{{
+			Settings: relay.Route{Name: "r0", Topics: []string{"**"}}, Mode: "handler", BatchSize: 2,
+			Schedules: []schedule{{Topic: "b", Minutes: []int{0, 1}}},
+		}},
+		Runs: cronRuns{Takes: 7900 * time.Millisecond, Answers: []answer{snoozed}},
+		Steps: []step{
+			{Do: load{Name: "manual", Topics: []string{"b"}, Count: 4, Over: 140800 * time.Millisecond, TopicKeys: true}},
+			{75400 * time.Millisecond, pause{For: 66500 * time.Millisecond}},
+			{146400 * time.Millisecond, act{Action: admin.Replay, Percent: 100}},
+		},
+	}},
 	{name: "a-run-is-retried-during-the-next", on: onMemory, plan: twoRuns(20*time.Second, permanent, step{70 * time.Second, act{Action: admin.Retry, Percent: 100}})},
 }
