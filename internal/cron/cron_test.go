@@ -118,6 +118,8 @@ func TestErrorsSayHowToFix(t *testing.T) {
 		{"0 0 3 * * *", "", `it has 6 fields: leave out seconds`},
 		{"CRON_TZ=Europe/Berlin 0 3 * * *", "", `give that as the schedule's time zone`},
 		{"0 24 * * *", "", `hour field: '24'`},
+		{"0 *,lw-1 * * *", "", `hour field: 'lw-1'`},
+		{"0 3, * * *", "", `hour field: missing`},
 		{"*/90 * * * *", "", `a step must fit`},
 		{"*/0 * * * *", "", `a step must fit`},
 		{"0 22-2 * * *", "", `the range 22-2 runs backwards`},

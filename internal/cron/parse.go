@@ -86,7 +86,7 @@ func parse(text string) (Expression, error) {
 	case len(fields) < fieldCount || strings.Contains(strings.Join(fields, ""), "@"):
 		return Expression{}, fmt.Errorf("it needs 5 fields: %s", example)
 	}
-	if _, err := cronexpr.Parse(strings.Join(fields, " ")); err != nil {
+	if err := checkSyntax(fields); err != nil {
 		return Expression{}, fmt.Errorf("%w: the fields are minute (0-59), hour (0-23), day of month (1-31), month (1-12) and "+
 			"day of week (0-7), and a step must fit into its field", err)
 	}
@@ -102,6 +102,18 @@ func parse(text string) (Expression, error) {
 		return Expression{}, errors.New("it has no time: choose a day that its months have, or L for the last day of each")
 	}
 	return Expression{Text: text, parsed: *parsed, everyHour: fields[hourField] == "*"}, nil
+}
+
+// checkSyntax lets the library read each entry of a list alone, because it would ignore those after a *.
+func checkSyntax(fields []string) error {
+	for place, field := range fields {
+		for entry := range strings.SplitSeq(field, ",") {
+			if _, err := cronexpr.Parse(withOnly(place, cmp.Or(entry, ","))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 var (
@@ -145,7 +157,12 @@ func checkRanges(fields []string) error {
 
 // firstTime returns the first time after origin at which a field has a value.
 func firstTime(place int, value string) time.Time {
+	return cronexpr.MustParse(withOnly(place, value)).Next(origin)
+}
+
+// withOnly returns an expression that restricts one field.
+func withOnly(place int, value string) string {
 	fields := slices.Repeat([]string{"*"}, fieldCount)
 	fields[place] = value
-	return cronexpr.MustParse(strings.Join(fields, " ")).Next(origin)
+	return strings.Join(fields, " ")
 }
