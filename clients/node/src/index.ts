@@ -1,4 +1,4 @@
-export { topic, type Topic } from './topic.js';
+export { type Item, topic, type Topic } from './topic.js';
 export { enqueue, enqueued, enqueueStatement, lockKeys } from './outbox.js';
 export { cancel, type NewTimer, schedule } from './schedule.js';
 export { forget, once } from './inbox.js';

@@ -1,7 +1,7 @@
 // The size limits of a message. The database has them too, but its error ends the transaction on PostgreSQL.
 // On MySQL, an INSERT that fails halfway blocks other producers.
 
-import { type NameRow, refuse, type Row } from './message.js';
+import { aboutItem, type NameRow, refuse, type Row } from './message.js';
 
 const MiB = 2 ** 20;
 
@@ -11,7 +11,7 @@ export const usualPayloadBytes = 16 * MiB;
 /** The limit after `postrider migrate up --large-payloads`. */
 const largePayloadBytes = 64 * MiB;
 
-export const payloadBytes = (row: Row): number => Buffer.byteLength(row.payload, 'base64');
+const payloadBytes = (row: Row): number => Buffer.byteLength(row.payload, 'base64');
 
 /** `action` is for the error, such as "enqueue to". */
 export function checkNameSizes(action: string, name: NameRow): void {
@@ -30,9 +30,16 @@ export function checkSizes(action: string, row: Row): void {
   checkSize(action, row, 'headers have', Buffer.byteLength(namesAndValues.join('')), MiB);
 }
 
-export function refuseLargePayload(action: string, row: Row): never {
+export const isLarge = (row: Row): boolean => payloadBytes(row) > usualPayloadBytes;
+
+/** Returns the error for the first large row, if the outbox has the usual limit. */
+export function largePayloadError(action: string, rows: Row[]): Error {
+  const index = rows.findIndex(isLarge);
+  const row = rows[index] as Row;
   const problem = sizeProblem(action, row, 'payload has', payloadBytes(row), usualPayloadBytes);
-  refuse(`${problem}: send a reference instead, or raise the limit with "postrider migrate up --large-payloads"`);
+  const advice = 'send a reference instead, or raise the limit with "postrider migrate up --large-payloads"';
+  const error = new TypeError(`postrider: ${problem}: ${advice}`);
+  return rows.length > 1 ? aboutItem(index, error) : error;
 }
 
 function checkSize(action: string, name: NameRow, subject: string, bytes: number, limit: number): void {

@@ -1,6 +1,6 @@
 // Messages, and how JavaScript's values become their bytes and text.
 
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { types } from 'node:util';
 
 /** A key. An integer becomes its digits. null and '' mean no key. */
@@ -94,24 +94,24 @@ export function refuse(what: string): never {
   throw new TypeError(`postrider: ${what}`);
 }
 
+/** Returns the error again, with the index of the item of a list that has caused it. */
+export function aboutItem(index: number, cause: unknown): Error {
+  const problem = String((cause as Error | undefined)?.message ?? cause).replace(/^postrider: /, '');
+  return new (cause instanceof TypeError ? TypeError : Error)(`postrider: item ${index}: ${problem}`, { cause });
+}
+
 /** Checks all but the sizes. */
 export function toRow(message: NewMessage, added: Record<string, string>): Row {
   const { id, topic, key, type, headers, payload, contentType, notBefore, expires, ...unknown } = message;
   for (const name of Object.keys(unknown)) refuse(`a message has no field ${name}`);
   if (!topic) refuse('a message needs a topic');
-  if (headers != null && (kindOf(headers) !== 'Object' || '' in headers))
-    refuse('headers must be an object, and each header needs a name');
-  const all = Object.entries({ ...added, ...Object.fromEntries(defined(headers ?? {})) }).map(([name, value]) => [
-    text(name, "a header's name"),
-    text(value, `header ${name}`),
-  ]);
   const [bytes, usualType] = encode(payload);
   const row = {
     id: id == null ? newId() : uuid(id),
     topic: column(topic, 'topic'),
     key: keyText(key),
     type: column(type ?? '', 'type'),
-    headers: all.length > 0 ? JSON.stringify(Object.fromEntries(all)) : null,
+    headers: headersText(headers, added),
     payload: bytes.toString('base64'),
     content_type: column(contentType || usualType, 'contentType'),
     not_before: time(notBefore, 'notBefore'),
@@ -120,6 +120,15 @@ export function toRow(message: NewMessage, added: Record<string, string>): Row {
   if (notBefore && expires && expires <= notBefore)
     refuse('expires is not after notBefore: the message could never be sent');
   return row;
+}
+
+function headersText(own: NewMessage['headers'], added: Record<string, string>): string | null {
+  if (own != null && (kindOf(own) !== 'Object' || '' in own))
+    refuse('headers must be an object, and each header needs a name');
+  const all = own ? { ...added, ...Object.fromEntries(defined(own)) } : added;
+  const names = Object.keys(all);
+  for (const name of names) text(all[text(name, "a header's name")], `header ${name}`);
+  return names.length > 0 ? JSON.stringify(all) : null;
 }
 
 export const fromRow = (row: Row): Message => ({
@@ -156,11 +165,14 @@ export function formatUuid(bytes: Buffer, version: number): string {
 
 export const withDashes = (hex: string): string => hex.replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 
+/** Returns a UUID of version 7: the time replaces the start of a random one. randomBytes would be much slower. */
 function newId(): string {
-  const bytes = randomBytes(16);
-  bytes.writeUIntBE(Date.now(), 0, 6);
-  return formatUuid(bytes, 7);
+  const now = Date.now();
+  const time = `${hex(Math.floor(now / 2 ** 16), 8)}-${hex(now % 2 ** 16, 4)}`;
+  return `${time}-7${randomUUID().slice('xxxxxxxx-xxxx-4'.length)}`;
 }
+
+const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
 
 function text(value: unknown, name: string): string {
   if (typeof value !== 'string') refuse(`${name} must be a string`);
@@ -198,7 +210,7 @@ const defined = (object: object): [string, unknown][] =>
 /** Like JSON.stringify, but it refuses values that would be lost or changed, and it can write a bigint's digits. */
 export function json(value: unknown, path: string, bigints: 'write' | 'refuse'): string {
   try {
-    return nestedJson(value, path, [], bigints);
+    return JSON.stringify(plain(value, { root: path, steps: [], parents: [], bigints }));
   } catch (error) {
     if (isStackOverflow(error)) refuse(`${path} is nested too deeply: flatten it`);
     throw error;
@@ -208,55 +220,80 @@ export function json(value: unknown, path: string, bigints: 'write' | 'refuse'):
 export const isStackOverflow = (error: unknown): boolean =>
   (error as Error | undefined)?.message === 'Maximum call stack size exceeded';
 
-function nestedJson(value: unknown, path: string, parents: unknown[], bigints: 'write' | 'refuse'): string {
-  if (isPlain(value, 0)) return JSON.stringify(value);
-  if (ArrayBuffer.isView(value)) refuse(`${path} is bytes, which JSON cannot hold: encode them, for example in base64`);
-  if (types.isDate(value) && Number.isNaN(value.getTime())) refuse(`${path} must be a valid Date`);
-  const own = value as { toJSON?: () => unknown } | null | undefined;
-  if (typeof own?.toJSON === 'function') value = own.toJSON();
-  if (typeof value === 'string') return JSON.stringify(text(value, path));
-  if (typeof value === 'bigint' && bigints === 'refuse')
-    refuse(`${path} is a bigint, which would not arrive as one: pass a string`);
-  if (value === null || typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value))
-    return String(value);
-  if (parents.includes(value)) refuse(`${path} contains itself`);
-  const inside = [...parents, value];
-  if (Array.isArray(value))
-    return `[${Array.from(value, (item, i) => nestedJson(item, `${path}[${i}]`, inside, bigints)).join()}]`;
-  if (kindOf(value) !== 'Object')
-    refuse(
-      `${path} is ${value === undefined || typeof value === 'number' ? value : `of type ${kindOf(value)}`}, which JSON cannot hold`,
-    );
-  let members = '';
-  for (const name of Object.keys(value as object)) {
-    const item = (value as Record<string, unknown>)[name];
-    if (item === undefined) continue;
-    const quoted = JSON.stringify(text(name, `a name in ${path}`));
-    members += `${members && ','}${quoted}:${nestedJson(item, `${path}.${name}`, inside, bigints)}`;
-  }
-  return `{${members}}`;
+/** Where `plain` is in a value. The path becomes a text only for an error. */
+interface Walk {
+  root: string;
+  steps: (string | number)[];
+  parents: unknown[];
+  bigints: 'write' | 'refuse';
 }
 
-/** Ends the search in a value that contains itself. */
-const maxPlainDepth = 32;
+const pathOf = ({ root, steps }: Walk): string =>
+  root + steps.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('');
 
-/** Reports whether JSON.stringify writes the value exactly, which is several times faster. */
-function isPlain(value: unknown, depth: number): boolean {
-  if (typeof value === 'string') return value.isWellFormed();
-  if (typeof value === 'number') return Number.isFinite(value);
-  if (typeof value === 'boolean' || value === null) return true;
-  if (typeof value !== 'object' || depth > maxPlainDepth) return false;
-  const { toJSON } = value as { toJSON?: unknown };
-  if (toJSON !== undefined)
-    return toJSON === Date.prototype.toJSON && types.isDate(value) && !Number.isNaN(value.getTime());
-  if (Array.isArray(value)) {
-    for (const item of value) if (!isPlain(item, depth + 1)) return false;
-    return true;
+const isExactScalar = (value: unknown): boolean =>
+  typeof value === 'string'
+    ? value.isWellFormed()
+    : Number.isFinite(value) || typeof value === 'boolean' || value === null;
+
+/** Returns a value that JSON.stringify writes exactly. It copies only the arrays and objects that have to change. */
+function plain(given: unknown, walk: Walk): unknown {
+  if (ArrayBuffer.isView(given))
+    refuse(`${pathOf(walk)} is bytes, which JSON cannot hold: encode them, for example in base64`);
+  const own = given as { toJSON?: () => unknown } | null | undefined;
+  const hasToJson = typeof own?.toJSON === 'function';
+  if (hasToJson && types.isDate(given) && Number.isNaN(given.getTime())) refuse(`${pathOf(walk)} must be a valid Date`);
+  const value = hasToJson ? own.toJSON?.() : given;
+  if (isExactScalar(value)) return value;
+  if (typeof value === 'string') return text(value, pathOf(walk));
+  if (typeof value === 'bigint') {
+    if (walk.bigints === 'refuse') refuse(`${pathOf(walk)} is a bigint, which would not arrive as one: pass a string`);
+    return (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(String(value));
   }
-  if (Object.getPrototypeOf(value) !== Object.prototype && kindOf(value) !== 'Object') return false;
-  for (const name in value) {
-    const item = (value as Record<string, unknown>)[name];
-    if (item !== undefined && !(name.isWellFormed() && isPlain(item, depth + 1))) return false;
+  if (!Array.isArray(value) && kindOf(value) !== 'Object') {
+    const what = value === undefined || typeof value === 'number' ? value : `of type ${kindOf(value)}`;
+    refuse(`${pathOf(walk)} is ${what}, which JSON cannot hold`);
   }
-  return true;
+  if (walk.parents.includes(value)) refuse(`${pathOf(walk)} contains itself`);
+  walk.parents.push(value);
+  // The result of toJSON is copied, because JSON.stringify would also call the toJSON that it inherits.
+  const result = Array.isArray(value)
+    ? plainArray(hasToJson ? [...value] : value, walk)
+    : plainObject(hasToJson ? { ...(value as Members) } : (value as Members), walk);
+  walk.parents.pop();
+  return result;
+}
+
+type Members = Record<string, unknown>;
+
+function plainArray(items: unknown[], walk: Walk): unknown[] {
+  let copy: unknown[] | undefined;
+  for (let index = 0; index < items.length; index++) {
+    const item = items[index];
+    const written = plainAt(index, item, walk);
+    if (written !== item) (copy ??= [...items])[index] = written;
+  }
+  return copy ?? items;
+}
+
+function plainObject(members: Members, walk: Walk): Members {
+  let copy: Members | undefined;
+  // for…in is faster than Object.keys, but also finds inherited names.
+  for (const name in members) {
+    const item = members[name];
+    if (isExactScalar(item) && name.isWellFormed()) continue;
+    if (item === undefined || !Object.hasOwn(members, name)) continue;
+    if (!name.isWellFormed()) text(name, `a name in ${pathOf(walk)}`);
+    const written = plainAt(name, item, walk);
+    if (written !== item) (copy ??= { ...members })[name] = written;
+  }
+  return copy ?? members;
+}
+
+function plainAt(step: string | number, item: unknown, walk: Walk): unknown {
+  if (isExactScalar(item)) return item;
+  walk.steps.push(step);
+  const written = plain(item, walk);
+  walk.steps.pop();
+  return written;
 }

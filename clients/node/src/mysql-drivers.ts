@@ -151,6 +151,16 @@ function mikroOrm7(em: MikroOrm): MysqlDriver {
   };
 }
 
+/** The protocol's limit for a prepared statement. */
+const maxParams = 65_535;
+
+/** Writes the parameters into the statement if there are too many. They are base64, digits or times, so need no escapes. */
+function preparable(sql: string, params: Params): [sql: string, ...params: Params] {
+  if (params.length <= maxParams) return [sql, ...params];
+  const literals = params.values().map((param) => (param === null ? 'NULL' : `'${param}'`));
+  return [sql.replaceAll('?', () => literals.next().value as string)];
+}
+
 // The last call in each transaction of Prisma. Two guards at once would release each other's savepoint.
 const lastCall = new WeakMap<object, Promise<unknown>>();
 
@@ -159,7 +169,8 @@ function prisma(db: Prisma): MysqlDriver {
   async function send(before: string[], sql: string, params: Params = []): Promise<unknown> {
     try {
       for (const step of before) await db.$executeRawUnsafe(step);
-      return await (sql.includes('SELECT') ? db.$queryRawUnsafe(sql, ...params) : db.$executeRawUnsafe(sql, ...params));
+      const statement = preparable(sql, params);
+      return await (sql.includes('SELECT') ? db.$queryRawUnsafe(...statement) : db.$executeRawUnsafe(...statement));
     } catch (cause) {
       if (errorCode(cause) !== codes.cannotPrepare) throw cause;
       throw new TypeError(

@@ -4,6 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { errorCode } from './errors.js';
+import { isLarge, largePayloadError, usualPayloadBytes } from './limits.js';
 import { type NameRow, refuse, type Row, withDashes } from './message.js';
 import { codes, type MysqlDriver, mysqlDriverOf, type Params } from './mysql-drivers.js';
 import {
@@ -131,7 +132,10 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
       return guarded(
         values ? `INSERT INTO postrider_outbox (${columns.join()}) VALUES ${values}` : 'DO 0',
         rows.flatMap(toParams),
-      );
+      ).catch((error: unknown) => {
+        const isLimited = String(error).includes(`postrider_payload_has_at_most_${usualPayloadBytes}_bytes`);
+        throw isLimited && rows.some(isLarge) ? largePayloadError('enqueue to', rows) : error;
+      });
     },
     lockKeys(keys) {
       const values = keys

@@ -1,8 +1,18 @@
 import { databaseOf } from './database.js';
 import { type Options, schemaOf, type Transaction } from './drivers.js';
 import { checkSizes } from './limits.js';
-import { fromRow, type Key, keyText, type Message, type NewMessage, refuse, type Row, toRow } from './message.js';
-import { enqueueAll } from './postgres.js';
+import {
+  aboutItem,
+  fromRow,
+  type Key,
+  keyText,
+  type Message,
+  type NewMessage,
+  refuse,
+  type Row,
+  toRow,
+} from './message.js';
+import { callForEach } from './postgres.js';
 import { traceHeaders } from './trace.js';
 import { explainEnded } from './transaction.js';
 import { tracked } from './unfinished.js';
@@ -20,16 +30,15 @@ export function enqueue(
   given: NewMessage | readonly NewMessage[],
   options?: Options,
 ): Promise<string | string[]> {
-  return tracked(tx, write(tx, given, options));
+  async function write(): Promise<string | string[]> {
+    const ids = await insert(tx, rowsOf(given), options);
+    return Array.isArray(given) ? ids : (ids[0] as string);
+  }
+  return tracked(tx, write());
 }
 
-/** Like `enqueue`, for a caller that is tracked itself. */
-export async function write(
-  tx: Transaction,
-  given: NewMessage | readonly NewMessage[],
-  options?: Options,
-): Promise<string | string[]> {
-  const rows = rowsOf(given);
+/** Writes checked rows with one statement, so all or none, and returns their ids. The caller must be tracked. */
+export async function insert(tx: Transaction, rows: Row[], options?: Options): Promise<string[]> {
   const caller = rows[0] ? `enqueue to topic ${rows[0].topic}` : 'enqueue';
   const database = databaseOf(tx, options);
   try {
@@ -37,8 +46,7 @@ export async function write(
   } catch (error) {
     throw explainEnded(tx, caller, error);
   }
-  const ids = rows.map((row) => row.id);
-  return Array.isArray(given) ? ids : (ids[0] as string);
+  return rows.map((row) => row.id);
 }
 
 /**
@@ -73,13 +81,24 @@ export function enqueueStatement(
   options?: Options,
 ): { text: string; values: string[]; ids: string[] } {
   const rows = rowsOf(given);
-  const [text, ...values] = enqueueAll(schemaOf(options), rows);
-  return { text, values, ids: rows.map((row) => row.id) };
+  const [call, ...values] = callForEach(`${schemaOf(options)}.enqueue`, rows);
+  return { text: `SELECT (${call})::text`, values, ids: rows.map((row) => row.id) };
 }
 
 function rowsOf(given: NewMessage | readonly NewMessage[]): Row[] {
   const added = traceHeaders();
-  const rows = [given].flat().map((message) => toRow(message, added));
-  for (const row of rows) checkSizes('enqueue to', row);
-  return rows;
+  if (!Array.isArray(given)) return [checkedRow(given as NewMessage, added)];
+  return Array.from(given as readonly NewMessage[], (message, index) => {
+    try {
+      return checkedRow(message, added);
+    } catch (error) {
+      throw aboutItem(index, error);
+    }
+  });
+}
+
+export function checkedRow(message: NewMessage, addedHeaders: Record<string, string>): Row {
+  const row = toRow(message, addedHeaders);
+  checkSizes('enqueue to', row);
+  return row;
 }

@@ -3,10 +3,11 @@
 import { cronOptionNames, type CronOptions, scheduleOf } from './cron.js';
 import { has, type Options, type Transaction } from './drivers.js';
 import { checkGiveUp, checkHandlerOptions, checkIgnore, type HandlerOptions } from './handler-options.js';
-import { column, type Key, type NewMessage, refuse } from './message.js';
-import { write } from './outbox.js';
+import { aboutItem, column, type Key, type NewMessage, refuse, type Row } from './message.js';
+import { checkedRow, insert } from './outbox.js';
 import { Codec, isSchema, type Parsed, type StandardSchema } from './payload.js';
 import { deleteTimer, type NewTimer, writeTimer } from './schedule.js';
+import { traceHeaders } from './trace.js';
 import {
   type GivenUp,
   type Handler,
@@ -29,6 +30,12 @@ interface TopicOptions extends Options {
 }
 
 type EnqueueOptions = Pick<NewMessage, 'headers' | 'notBefore' | 'expires' | 'id'>;
+
+/** One message of `enqueueMany`. */
+export interface Item<Input> extends EnqueueOptions {
+  key: Key;
+  data: Input;
+}
 
 type ScheduleOptions = EnqueueOptions & Pick<NewTimer, 'notBefore' | 'latest'>;
 
@@ -66,6 +73,11 @@ export interface Topic<Input, Data = Parsed<Input>> {
    * Bad or oversized data rejects with a TypeError, and leaves the transaction as it was.
    */
   enqueue(tx: Transaction, key: Key, data: Input, options?: EnqueueOptions): Promise<string>;
+  /**
+   * Like `enqueue`, with one statement for many messages. It writes all in their order, or none, and returns their ids.
+   * All are checked first, one after the other. The error for a bad item has its index.
+   */
+  enqueueMany(tx: Transaction, items: Iterable<Item<Input>>): Promise<string[]>;
   /**
    * Sets a timer in the transaction: a message that is enqueued at `notBefore`, unless it is replaced or cancelled first.
    * Each key has one timer of this topic and event type, so this replaces the one that is waiting. Returns the message's id.
@@ -154,19 +166,44 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
     return handlerOf(route, { kind, topic: family, type, codec, options, ignore, schedule, ...functions });
   }
 
-  async function enqueue(tx: Transaction, key: Key, data: unknown, options: EnqueueOptions = {}): Promise<string> {
+  /** Returns a promise only if the schema does. */
+  function rowOf(key: Key, data: unknown, options: EnqueueOptions, usage: string): Row | Promise<Row> {
     const { headers, notBefore, expires, id, ...unknown } = options;
     for (const option of Object.keys(unknown))
       refuse(`${subject}: enqueue has no option ${option}; its options are headers, notBefore, expires and id`);
-    if (data === undefined) refuse(`cannot enqueue to ${subject}: data is undefined; call enqueue(tx, key, data)`);
+    if (data === undefined) refuse(`cannot enqueue to ${subject}: data is undefined; call ${usage}`);
     if (key === undefined)
       refuse(`cannot enqueue to ${subject}: the key is undefined; pass a key, or null if the order does not matter`);
-    // Without a needless await, the first query starts at once, and calls reach the database in their order.
-    const encoded = codec.encode(data);
-    const payload = typeof encoded === 'string' ? encoded : await encoded;
     const contentType = 'application/json';
-    const message = { topic: name, key, type, payload, contentType, headers, notBefore, expires, id };
-    return (await write(tx, message, { schema })) as string;
+    const finish = (payload: string): Row =>
+      checkedRow({ topic: name, key, type, payload, contentType, headers, notBefore, expires, id }, traceHeaders());
+    const encoded = codec.encode(data);
+    return typeof encoded === 'string' ? finish(encoded) : encoded.then(finish);
+  }
+
+  async function enqueue(tx: Transaction, key: Key, data: unknown, options: EnqueueOptions = {}): Promise<string> {
+    const row = rowOf(key, data, options, 'enqueue(tx, key, data)');
+    // Without a needless await, the first query starts at once, and calls reach the database in their order.
+    const [id] = await insert(tx, ['then' in row ? await row : row], { schema });
+    return id as string;
+  }
+
+  async function enqueueMany(tx: Transaction, items: Iterable<Item<unknown>>): Promise<string[]> {
+    const usage = 'enqueueMany(tx, [{ key, data }])';
+    if (!has(items?.[Symbol.iterator])) refuse(`${subject}: enqueueMany takes an iterable; call ${usage}`);
+    const rows: Row[] = [];
+    for (const item of items) {
+      try {
+        if (typeof item !== 'object' || item === null || Array.isArray(item))
+          refuse(`cannot enqueue to ${subject}: an item must be an object; call ${usage}`);
+        const { key, data, ...options } = item;
+        const row = rowOf(key, data, options, usage);
+        rows.push('then' in row ? await row : row);
+      } catch (error) {
+        throw aboutItem(rows.length, error);
+      }
+    }
+    return insert(tx, rows, { schema });
   }
 
   async function schedule(
@@ -198,6 +235,7 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
       return declare(family, eventType, eventValidator) as Topic<never>;
     },
     enqueue: (tx, key, data, options) => tracked(tx, enqueue(tx, key, data, options)),
+    enqueueMany: (tx, items) => tracked(tx, enqueueMany(tx, items)),
     schedule: (tx, key, data, options) => tracked(tx, schedule(tx, key, data, options)),
     cancel: (tx, key) => tracked(tx, deleteTimer(tx, { topic: name, key, type }, { schema })),
     async decode(message) {

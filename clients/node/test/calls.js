@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { cancel, enqueue, enqueued, lockKeys, once, schedule } from 'postrider';
+import { cancel, enqueue, enqueued, lockKeys, once, schedule, topic } from 'postrider';
 
 /** The first line of a binary of this release. */
 export const hello = { type: 'hello', version: createRequire(import.meta.url)('postrider/package.json').version };
@@ -21,6 +21,8 @@ export const rollBack = (d, work) => assert.rejects(d.transaction(async (tx) => 
 export const calls = [
   (tx) => enqueue(tx, never),
   (tx) => enqueue(tx, []),
+  (tx) => topic('never').enqueueMany(tx, [{ key: 'a', data: 1 }, { key: 'b', data: 2 }]),
+  (tx) => topic('never').enqueueMany(tx, []),
   (tx) => schedule(tx, { ...never, key: 'k', notBefore: new Date(0) }),
   (tx) => cancel(tx, { topic: 'never', key: 'k' }),
   (tx) => lockKeys(tx, ['a']),
@@ -32,6 +34,30 @@ export async function checkTimers(tx) {
   const timer = { topic: 'never', key: "ä ' $1 ?", type: 'a', payload: {}, notBefore: new Date(0), latest: new Date(0) };
   assert.notEqual(await schedule(tx, timer), await schedule(tx, timer));
   assert.deepEqual([await cancel(tx, { ...timer, type: 'A' }), await cancel(tx, timer), await cancel(tx, timer)], [false, true, false]);
+}
+
+/** Checks enqueueMany with `count` messages. `read` returns the messages of the transaction. */
+export async function checkMany(tx, count, read = enqueued) {
+  const texts = ['', 'NULL', ' a,b ', '{"\\"}', "ä 😀 ' $1 ? $&", '\\'];
+  const items = Array.from({ length: count }, (_, n) => ({
+    key: texts[n % texts.length],
+    data: { n, text: texts[n % 5] },
+    ...(n % 7 === 1 && { headers: { text: texts[n % 4] }, notBefore: new Date(n), expires: new Date(9e12 + n), id: randomUUID() }),
+  }));
+  const check = (value) => (value.n < 0 ? { issues: [{ path: ['n'] }] } : { value });
+  const orders = topic('never', { '~standard': { validate: (value) => (value.n % 3 === 0 ? Promise.resolve(check(value)) : check(value)) } });
+  for (const [wrong, says] of [[{ data: { n: -1 } }, 'data.n '], [{ data: { n: -3 } }, 'data.n '], [{ key: 'k'.repeat(1025) }, 'key has'], [{ id: '1' }, 'UUID']]) {
+    const message = new RegExp(`^postrider: item ${count}: .*${says}`);
+    await assert.rejects(orders.enqueueMany(tx, [...items, { ...items[0], ...wrong }, items[0]]), { name: 'TypeError', message });
+  }
+  assert.deepEqual([await orders.enqueueMany(tx, []), await read(tx)], [[], []]);
+
+  const ids = await orders.enqueueMany(tx, items.values());
+  const want = items.map(({ data, id, ...fields }, n) =>
+    ({ id: id ?? ids[n], topic: 'never', type: '', headers: {}, payload: Buffer.from(JSON.stringify(data)), contentType: 'application/json', ...fields }));
+  const byKey = (messages) => Map.groupBy(messages, (m) => m.key);
+  assert.deepEqual(byKey(await read(tx)), byKey(want));
+  assert.deepEqual([ids, new Set(ids).size], [want.map((m) => m.id), count]);
 }
 
 /** Runs the binary, and returns its output. */

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
 import { enqueue, enqueued, forget, lockKeys, once, topic } from 'postrider';
 import { drain, reset } from 'postrider/testing';
-import { calls, checkTimers, failure, never, refused, rollBack } from './calls.js';
+import { calls, checkMany, checkTimers, failure, never, refused, rollBack } from './calls.js';
 import { drivers } from './drivers.js';
 
 const payloads = {
@@ -46,12 +46,21 @@ for (const [way, url] of [['direct', process.env.DATABASE_URL], ['pooled', proce
         assert.deepEqual([one, one], several);
       }));
 
+      test('enqueueMany writes all in their order, or none', () => rollBack(d, (tx) => checkMany(tx, driver === 'pg' ? 2000 : 50)));
+
       test('timers', () => rollBack(d, checkTimers));
 
       test("with an application's privileges, drain finds nothing and reset is refused", async () => {
         await rollBack(d, async (tx) => assert.equal(await drain(tx, topic('sent').handleWithoutTx('never', assert.ifError)), 0));
         await assert.rejects(reset(d.db), /connect as their owner/);
       });
+
+      // A pooler without prepared statements may give the next transaction another session.
+      test('enqueue leaves no prepared statement in its session', () => rollBack(d, async (tx) => {
+        await topic('never').enqueue(tx, 'k', 1);
+        await topic('never').enqueueMany(tx, [{ key: 'a', data: 1 }, { key: 'b', data: 2 }]);
+        await d.sql(tx, "SELECT 1 / (count(*) = 0)::int FROM pg_prepared_statements WHERE statement ~ '[.]enqueue[(]'");
+      }));
 
       test('rolled back', () => rollBack(d, (tx) => enqueue(tx, never)));
 

@@ -41,6 +41,7 @@ describe('limits', () => {
     await assert.rejects(orders.enqueue(tx, 'k', data), says);
     await assert.rejects(orders.schedule(tx, 'k', data, { notBefore }), says);
     await assert.rejects(enqueue(tx, [{ topic: 'orders', payload: 1 }, { topic: 'orders', payload: `"${data}"` }]), says);
+    await assert.rejects(orders.enqueueMany(tx, [{ key: 'k', data: 1 }, { key: 'k', data }]), tooLarge(/item 1: .*payload has 16777217 bytes/));
     await assert.rejects(enqueue(tx, { topic: 'orders', payload: Buffer.alloc(64 * MiB + 1) }), tooLarge(/67108865 bytes, at most 67108864/));
     assert.deepEqual(await enqueued(tx), []);
     await orders.enqueue(tx, 'k', dataOf(16 * MiB));

@@ -61,6 +61,25 @@ describe('in a transaction', () => {
     assert.deepEqual((await enqueued(tx)).map((m) => String(m.payload)), [plain, deep, [plain, 1, 2]].map((value) => JSON.stringify(value)));
   });
 
+  test('toJSON is called once, and the data stays as it was', async () => {
+    class Money { cents = 1; toJSON() { return Object.assign(new Money(), { cents: this.cents + 1 }); } }
+    const shared = Object.freeze([new Money()]);
+    const payload = Object.freeze({ a: shared, ['__proto__']: new Money(), b: shared, heir: Object.create({ inherited: NaN }) });
+    await enqueue(tx, { topic: 'a', payload });
+    assert.equal(String((await enqueued(tx))[0].payload), JSON.stringify(payload));
+  });
+
+  test('a new id begins with the time', async (t) => {
+    t.mock.method(Date, 'now', () => 0x01ff_ffff_000a);
+    assert.match(await enqueue(tx, { topic: 'a', payload: 1 }), /^01ffffff-000a-7[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
+  });
+
+  test('enqueueMany reads each item before it asks for the next', async () => {
+    const item = { key: 'k', data: {}, headers: {} };
+    await postrider.topic('a').enqueueMany(tx, ['1', '2'].values().map((n) => ((item.data.n = item.headers.n = n), item)));
+    assert.deepEqual((await enqueued(tx)).map((m) => `${m.payload} ${m.headers.n}`), ['{"n":"1"} 1', '{"n":"2"} 2']);
+  });
+
   test('undefined properties are omitted', async () => {
     await enqueue(tx, { topic: 'a', payload: new (class { note; id = 1; items = [{ a: undefined, b: null }]; })(), headers: { tenant: undefined } });
     assert.deepEqual((await enqueued(tx)).map((m) => [String(m.payload), m.headers]), [['{"id":1,"items":[{"b":null}]}', {}]]);

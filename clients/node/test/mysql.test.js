@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { after, describe, test } from 'node:test';
-import { cancel, enqueue, enqueued, forget, lockKeys, migrate, once, schedule } from 'postrider';
+import { cancel, enqueue, enqueued, forget, lockKeys, migrate, once, schedule, topic } from 'postrider';
 import { reset } from 'postrider/testing';
-import { calls, checkTimers, failure, never, refused, rollBack } from './calls.js';
+import { calls, checkMany, checkTimers, failure, never, refused, rollBack } from './calls.js';
 import { mysqlDrivers, pooled, prisma } from './mysql-drivers.js';
 import './mysql-order.test.js';
 import { inputOf, messageOf, vectors } from './vectors.js';
@@ -40,6 +40,17 @@ for (const { name, d, admin } of connected) {
       const ids = await enqueue(tx, good.map(inputOf));
       assert.deepEqual(await uncommitted(tx), good.map((c, i) => ({ id: ids[i], ...messageOf(c) })));
     }));
+
+    // A prepared statement has too few parameters for 7,300 messages.
+    test('enqueueMany writes all in their order, or none', () => rollBack(admin, (tx) => checkMany(tx, name.startsWith('prisma-') ? 7300 : 50, uncommitted)));
+
+    test('a list whose last message the server refuses commits nothing', async () => {
+      await root.db.query("ALTER TABLE postrider_outbox ADD CONSTRAINT picky CHECK (message_key <> 'refused')");
+      const items = Array.from({ length: 600 }, (_, n) => ({ key: n === 599 ? 'refused' : n, data: 'x'.repeat(500) }));
+      await d.transaction((tx) => assert.rejects(topic('never').enqueueMany(tx, items), /picky/));
+      await root.db.query('ALTER TABLE postrider_outbox DROP CONSTRAINT picky');
+      assert.equal(await count("postrider_outbox WHERE topic = 'never'"), 0);
+    });
 
     test('timers', () => rollBack(d, checkTimers));
 
@@ -161,6 +172,12 @@ describe('what cannot work', () => {
       });
     }
   });
+
+  test('a payload above the limit of the outbox', () => root.transaction(async (tx) => {
+    const items = [{ key: 'k', data: 1 }, { key: 'k', data: 'x'.repeat(2 ** 24) }];
+    await assert.rejects(topic('never').enqueueMany(tx, items), /item 1: .*payload has 16777218 bytes.*--large-payloads/);
+    assert.deepEqual(await uncommitted(tx), []);
+  }));
 
   test('no autocommit, and no transaction yet', async (t) => {
     const connection = mysql.createConnection(given.admin).promise();

@@ -38,7 +38,15 @@ describe('typed topics', () => {
       [plain, cycle, /topic orders: data\.a\.b contains itself/],
       [plain, '{"a":"secret"}', /topic orders: data is JSON text/],
       [plain, undefined, /enqueue\(tx, key, data\)/],
-    ]) await assert.rejects(target.enqueue(tx, 'k', data), says(pattern));
+    ]) {
+      await assert.rejects(target.enqueue(tx, 'k', data), says(pattern));
+      await assert.rejects(target.enqueueMany(tx, [{ key: 'k', data }]), says(data === undefined ? /item 0: .*enqueueMany\(/ : pattern));
+    }
+    for (const items of [undefined, { key: 'k', data: 1 }]) await assert.rejects(plain.enqueueMany(tx, items), /takes an iterable/);
+    for (const [item, pattern] of [[null, /an object/], [['k', 1], /an object/], [{ data: 1 }, /key is undefined/], [{ key: 'k', data: 1, delay: 1 }, /no option delay/]])
+      await assert.rejects(plain.enqueueMany(tx, [{ key: 'k', data: 1 }, item]), says(new RegExp(`item 1: .*${pattern.source}`)));
+    const broken = [1, 2].values().map((data) => (data === 1 ? { key: 'k', data } : assert.fail('the iterable has failed')));
+    await assert.rejects(plain.enqueueMany(tx, broken), /the iterable has failed/);
     await assert.rejects(plain.enqueue(tx, 'k', {}, { delay: 1 }), /no option delay/);
     await assert.rejects(plain.enqueue(tx, undefined, {}), /topic orders: the key is undefined.* null/);
   });

@@ -5,13 +5,14 @@ import { Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import pg from 'pg';
-import { cancel, enqueue, enqueued, lockKeys, schedule, transaction } from 'postrider';
+import { cancel, enqueue, enqueued, lockKeys, schedule, topic, transaction } from 'postrider';
 import { failure, never, refused, rollBack } from './calls.js';
 import { drivers } from './drivers.js';
 
 const url = process.env.DATABASE_URL;
 const message = (type) => ({ ...never, key: 'k', type });
 const timer = { ...never, key: 'k', notBefore: new Date(0) };
+const many = (tx, type) => topic('never', { type }).enqueueMany(tx, [{ key: 'k', data: 1 }, { key: 'k', data: 2 }]);
 const types = async (tx) => (await enqueued(tx)).map((m) => m.type).join(' ');
 const insert = `INSERT INTO invoices VALUES ('${randomUUID()}')`;
 
@@ -35,7 +36,7 @@ for (const [driver, connect] of Object.entries(drivers)) {
     const write = async (tx) => { await d.sql(tx, insert); };
 
     test('a call takes one statement after a write, and two before', async (t) => {
-      const calls = [(tx) => enqueue(tx, never), (tx) => enqueue(tx, [never, never]), (tx) => lockKeys(tx, ['k']), (tx) => schedule(tx, timer), (tx) => cancel(tx, timer)];
+      const calls = [(tx) => enqueue(tx, never), (tx) => enqueue(tx, [never, never]), many, (tx) => lockKeys(tx, ['k']), (tx) => schedule(tx, timer), (tx) => cancel(tx, timer)];
       for (const call of calls) {
         const count = async (tx) => (await statementsOf(t, () => call(tx))).length;
         await rollBack(d, async (tx) => assert.deepEqual([await count(tx), await count(tx)], [2, 1]));
@@ -55,8 +56,8 @@ for (const [driver, connect] of Object.entries(drivers)) {
       test(`calls that are awaited together keep their order ${hasWritten ? 'after' : 'before'} a write`, async (t) => {
         for (const other of [(tx) => tx, wrapped]) {
           await inTransaction(async (tx) => {
-            await Promise.all([enqueue(tx, message('a')), write(tx), enqueue(other(tx), message('b')), enqueue(tx, [message('c'), message('d')])]);
-            assert.equal(await types(tx), 'a b c d');
+            await Promise.all([enqueue(tx, message('a')), write(tx), enqueue(other(tx), message('b')), many(tx, 'm'), enqueue(tx, [message('c'), message('d')])]);
+            assert.equal(await types(tx), 'a b m m c d');
           });
           await inTransaction(async (tx) => {
             const results = await Promise.all([schedule(tx, timer), write(tx), cancel(other(tx), timer)]);

@@ -7,6 +7,7 @@ import type { Pool, PoolClient } from 'pg';
 import {
   type GivenUp,
   type Handler,
+  type Item,
   type Message,
   type Middleware,
   type Received,
@@ -38,6 +39,13 @@ const carts = topic('carts', z.object({ size: z.number().default(1) }), { type: 
 
 (await orders.enqueue(client, order.id, order, { notBefore: new Date() })) satisfies string;
 await carts.enqueue(client, null, {});
+(await orders.enqueueMany(client, new Set<Item<Order>>([{ key: 1, data: order }]))) satisfies string[];
+// @ts-expect-error the payload of another event
+await refunds.enqueueMany(client, [{ key: 1, data: order }]);
+// @ts-expect-error an item without a key
+await orders.enqueueMany(client, [{ data: order }]);
+// @ts-expect-error a pool is no transaction
+await orders.enqueueMany(pool, []);
 (await orders.decode(message)) satisfies Order;
 (await carts.decode(message)).size satisfies number;
 (await refunds.decode(message)).at satisfies Date;
