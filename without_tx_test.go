@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider"
 )
 
@@ -75,5 +77,22 @@ func TestAKeyWaitsForACallThatIgnoresItsTimeout(t *testing.T) {
 	f.awaitOutcomes(w, 3, 0)
 	if steps.String() != "12" {
 		t.Errorf("the calls ended as %s, want 12", &steps)
+	}
+}
+
+func TestAnIDThatIsRecordedWhileItsMessageWaitsDoesNotRun(t *testing.T) {
+	f := newFixture(t)
+	waiting := order("k", "2")
+	waiting.ID = uuid.New()
+	f.enqueue(order("k", "1"), waiting, order("k", "3"))
+	var ran logBuffer
+	w, _ := f.start(Orders.HandleWithoutTx("mail", func(ctx context.Context, m postrider.Received[Order]) error {
+		fmt.Fprint(&ran, m.Data.ID)
+		_, err := f.pool.Exec(ctx, `SELECT postrider.inbox_record('mail', $1)`, waiting.ID)
+		return err
+	}))
+	f.awaitOutcomes(w, 3, 0)
+	if ran.String() != "13" {
+		t.Errorf("the calls are %s, want 13", &ran)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/memstore"
 )
@@ -57,9 +57,8 @@ func (s Schema) enqueued(ctx context.Context, tx any) ([]outbox.Message, error) 
 type memory struct{ store *memstore.Store }
 
 func (m memory) committed(ctx context.Context, consumer string) (untaken []outbox.Message, err error) {
-	taken := sideeffect.InboxOf(memstore.Inbox{Store: m.store}, consumer)
 	for _, message := range m.store.Messages() {
-		known, err := taken.Known(ctx, message.ID)
+		known, err := contract.Recorded(ctx, memstore.Inbox{Store: m.store}, consumer, message.ID)
 		if err != nil {
 			return nil, err
 		}

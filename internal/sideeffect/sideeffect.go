@@ -12,7 +12,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
@@ -21,41 +20,12 @@ import (
 // recordTimeout limits the attempts to record a message whose handler has succeeded.
 const recordTimeout = 10 * time.Second
 
-// Inbox is one consumer's inbox.
-type Inbox interface {
-	// Known reports whether the message is recorded. It fails if the message could not be recorded afterwards.
-	Known(ctx context.Context, id uuid.UUID) (bool, error)
-	Record(ctx context.Context, id uuid.UUID) error
-}
-
-// InboxOf returns the consumer's inbox in a store.
-func InboxOf[Tx any](store inbox.Store[Tx], consumer string) Inbox {
-	return storeInbox[Tx]{store, consumer}
-}
-
-type storeInbox[Tx any] struct {
-	store    inbox.Store[Tx]
-	consumer string
-}
-
-func (s storeInbox[Tx]) Known(ctx context.Context, id uuid.UUID) (bool, error) {
-	return contract.Recorded(ctx, s.store, s.consumer, id)
-}
-
-func (s storeInbox[Tx]) Record(ctx context.Context, id uuid.UUID) error {
-	ctx = contract.WithNoWait(ctx)
-	return s.store.InTx(ctx, func(tx Tx) error {
-		_, err := s.store.Record(ctx, tx, s.consumer, id)
-		return err
-	})
-}
-
 // Run calls effect unless the inbox knows the message, and records the message if effect succeeds, even
 // after ctx has ended. If only the record fails, Run logs that and returns nil: a retry would repeat the effect.
-func Run(ctx context.Context, known Inbox, id uuid.UUID, log *slog.Logger, effect func() error) error {
+func (r *Records) Run(ctx context.Context, consumer string, id uuid.UUID, log *slog.Logger, effect func() error) error {
 	progress := contract.ProgressOf(ctx)
 	progress.SetWaiting(true)
-	done, err := known.Known(ctx, id)
+	done, err := r.Known(ctx, consumer, id)
 	progress.SetWaiting(false)
 	switch {
 	case errors.Is(err, contract.ErrRecordHeld):
@@ -71,7 +41,7 @@ func Run(ctx context.Context, known Inbox, id uuid.UUID, log *slog.Logger, effec
 	if err := effect(); err != nil {
 		return err
 	}
-	if err := record(ctx, known, id); err != nil {
+	if err := r.recordPatiently(ctx, consumer, id); err != nil {
 		log.Warn("a handler has succeeded, but its inbox record could not be written, so a replay or a takeover may run it again",
 			"message_id", id, "error", err,
 			"fix", "if this repeats, check the database and its connection pool")
@@ -79,12 +49,12 @@ func Run(ctx context.Context, known Inbox, id uuid.UUID, log *slog.Logger, effec
 	return nil
 }
 
-func record(ctx context.Context, known Inbox, id uuid.UUID) error {
+func (r *Records) recordPatiently(ctx context.Context, consumer string, id uuid.UUID) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
 	var pause backoff.Backoff
 	for {
-		err := known.Record(ctx, id)
+		err := r.record(ctx, consumer, id)
 		if err == nil || !pause.Sleep(ctx) {
 			return err
 		}

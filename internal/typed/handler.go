@@ -27,6 +27,7 @@ type handler struct {
 	*group
 	settings Settings
 	store    pgstore.Inbox
+	records  *sideeffect.Records // of store
 }
 
 func (h handler) route() relay.Route {
@@ -254,10 +255,13 @@ func (h handler) callInbox() *inbox.Inbox[struct{}] {
 func (h handler) callPublisher() outbox.Publisher {
 	var consumer atomic.Pointer[string] // the abandoned calls of an earlier run may still read it
 	consumer.Store(&h.name)
-	records := func() sideeffect.Inbox { return sideeffect.InboxOf(h.store, *consumer.Load()) }
-	call := func(ctx context.Context, _ struct{}, m outbox.Message) error { return h.callOnce(ctx, records(), m) }
+	call := func(ctx context.Context, _ struct{}, m outbox.Message) error {
+		return h.callOnce(ctx, *consumer.Load(), m)
+	}
 	p := h.describe(h.callInbox().Publisher(call, h.middleware(h.waiveDefault)...))
-	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) { return records().Known(ctx, id) }
+	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) {
+		return h.records.Known(ctx, *consumer.Load(), id)
+	}
 	p.inbox.Renamable.Use = func(name string) {
 		p.inbox.SetName(name)
 		consumer.Store(&name)
@@ -266,14 +270,14 @@ func (h handler) callPublisher() outbox.Publisher {
 }
 
 func (h handler) call(ctx context.Context, _ struct{}, m outbox.Message) error {
-	return h.callOnce(ctx, sideeffect.InboxOf(h.store, h.name), m)
+	return h.callOnce(ctx, h.name, m)
 }
 
 // callOnce runs the function between the check of the inbox and the record. Only the function has the option Timeout.
-func (h handler) callOnce(ctx context.Context, records sideeffect.Inbox, m outbox.Message) error {
+func (h handler) callOnce(ctx context.Context, consumer string, m outbox.Message) error {
 	function := h.timeout(func(ctx context.Context, m outbox.Message) error { return h.handleOne(ctx, nil, m) })
 	log := h.settings.Logger.With("consumer", h.name)
-	return sideeffect.Run(ctx, records, m.ID, log, func() error {
+	return h.records.Run(ctx, consumer, m.ID, log, func() error {
 		if h.options.Timeout > 0 {
 			contract.ProgressOf(ctx).SetDeadline(time.Now().Add(h.options.Timeout))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -44,7 +45,7 @@ type Consumer struct {
 
 // CheckInbox returns an error unless the store can record the consumer's messages. It commits nothing.
 func (c Consumer) CheckInbox(ctx context.Context, store pgstore.Inbox) error {
-	if _, err := sideeffect.InboxOf(store, c.Name).Known(ctx, uuid.New()); err != nil {
+	if _, err := contract.Recorded(ctx, store, c.Name, uuid.New()); err != nil {
 		return fmt.Errorf("handler %q cannot use its inbox: %w", c.Name, err)
 	}
 	return nil
@@ -82,8 +83,9 @@ func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
 	}
 	plan.Schema, plan.Schedules = schema, schedules
 	settings.Logger = cmp.Or(settings.Logger, slog.Default())
+	store := pgstore.Inbox{DB: settings.DB, Schema: schema}
 	for _, g := range groups {
-		h := handler{group: g, settings: settings, store: pgstore.Inbox{DB: settings.DB, Schema: schema}}
+		h := handler{group: g, settings: settings, store: store, records: sideeffect.NewRecords(store)}
 		if settings.NoBroker && feeds(g, groups) {
 			continue
 		}

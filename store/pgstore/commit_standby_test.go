@@ -3,6 +3,7 @@ package pgstore_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -134,6 +136,26 @@ func TestACommitThatWaitsForAStandbyIsNotCancelled(t *testing.T) {
 			f.await(t, "PgSleep", 0)
 		})
 	}
+
+	t.Run("the record of a handler without a transaction", func(t *testing.T) {
+		pool, conn := f.waitingPool(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		ids, result := []uuid.UUID{uuid.New(), uuid.New()}, make(chan error, 1)
+		go func() { result <- pgstore.Inbox{DB: pool}.RecordAll(ctx, "mail", ids) }()
+		f.await(t, "SyncRep", 1)
+		cancel()
+		if err := <-result; err == nil {
+			t.Error("the record reports success")
+		}
+		<-conn.PgConn().CleanupDone()
+		for _, id := range ids {
+			known, err := sideeffect.NewRecords(pgstore.Inbox{DB: f.observer}).Known(t.Context(), "mail", id)
+			if !errors.Is(err, contract.ErrRecordHeld) {
+				t.Errorf("the record no longer waits for the standby: %t, %v", known, err)
+			}
+		}
+	})
 
 	t.Run("bookkeeping leaves no session behind", func(t *testing.T) {
 		pool, _ := f.waitingPool(t)

@@ -95,6 +95,11 @@ func (d *claimDeadline) explain(err error) error {
 // runBrief runs a transaction that only checks or writes a record, for a route. The server ends it if its
 // connection dies, so that the record does not stay held.
 func runBrief(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error {
+	return useBriefly(ctx, pool, func(conn *pgx.Conn) error { return pgtx.Run(ctx, conn, pgtx.Write, pgtx.Patience, fn) })
+}
+
+// useBriefly calls use with a connection, which it closes after contract.ClaimTimeout.
+func useBriefly(ctx context.Context, pool *pgxpool.Pool, use func(*pgx.Conn) error) error {
 	pooled, err := acquire(ctx, pool, pool.Acquire)
 	if err != nil {
 		return err
@@ -103,7 +108,7 @@ func runBrief(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) er
 	var deadline claimDeadline
 	deadline.start(pool, pooled.Conn().PgConn())
 	defer deadline.stop()
-	return deadline.explain(pgtx.Run(ctx, pooled.Conn(), pgtx.Write, pgtx.Patience, fn))
+	return deadline.explain(use(pooled.Conn()))
 }
 
 // connectWithin returns a sqltx.Handler.Connect that starts the deadline. pool is behind DB.

@@ -79,12 +79,13 @@ func (r recordResult) explain(schema Schema, consumer string, id uuid.UUID, quer
 	return false, fmt.Errorf("%w: %s; if that process is frozen, resume or stop it, or run: %s", contract.ErrRecordHeld, l.Holder, l.transaction().EndSQL())
 }
 
-// tryRecordBatchSQL is tryRecordSQL for the IDs in $4, of which $2 is the first. It returns the new ones.
+// insertRecordsSQL inserts the IDs in $4, of which $2 is the first. It follows tryLockSQL.
 // IDs travel as text, which works in every mode in which pgx sends statements.
-const tryRecordBatchSQL = tryLockSQL + `,
-	added AS (INSERT INTO {s}.inbox (consumer, id)
-		SELECT $1::text, id FROM try, unnest(string_to_array($4::text, ',')::uuid[]) AS id WHERE free
-		ON CONFLICT DO NOTHING RETURNING id)
+const insertRecordsSQL = `INSERT INTO {s}.inbox (consumer, id)
+	SELECT $1::text, id FROM try, unnest(string_to_array($4::text, ',')::uuid[]) AS id WHERE free ON CONFLICT DO NOTHING`
+
+// tryRecordBatchSQL is tryRecordSQL for several IDs. It returns the new ones.
+const tryRecordBatchSQL = tryLockSQL + `, added AS (` + insertRecordsSQL + ` RETURNING id)
 	SELECT free, ids, set_config('lock_timeout', usual, true)
 	FROM try, (SELECT coalesce(string_agg(id::text, ' '), '') AS ids FROM added) AS listed`
 

@@ -29,6 +29,7 @@ const (
 	codeDatabaseDenied   = 1044
 	codeWrongLogin       = 1045
 	codeNoDatabase       = 1049
+	codeDuplicate        = 1062
 	codeTableDenied      = 1142
 	codeColumnDenied     = 1143
 	codeNoTable          = 1146

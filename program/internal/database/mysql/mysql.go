@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/doctor"
@@ -195,14 +193,8 @@ func (s *server) Enqueue(ctx context.Context, pages database.Pages) error {
 
 const handledSQL = "SELECT id, timestampdiff(MICROSECOND, '1970-01-01', handled_at) FROM postrider_inbox FORCE INDEX (PRIMARY)"
 
-// Handled writes its values in hexadecimal. That takes one round trip, and no character set applies.
 func (s *server) Handled(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
-	list := make([]string, len(ids))
-	for i := range ids {
-		list[i] = hex.EncodeToString(ids[i][:])
-	}
-	handled, err := database.HandledSQL(ctx, s.pool,
-		handledSQL+" WHERE consumer = x'"+hex.EncodeToString([]byte(consumer))+"' AND id IN (x'"+strings.Join(list, "',x'")+"')")
+	handled, err := database.HandledSQL(ctx, s.pool, handledSQL+" WHERE "+recordsOf(consumer, ids))
 	if err != nil {
 		return nil, advice.Reword(err, unlikeSecrets.Replace(err.Error()))
 	}
@@ -219,11 +211,6 @@ func (s *server) HasConsumer(ctx context.Context, consumer string) (bool, error)
 
 // Inbox implements database.Database.
 func (s *server) Inbox() inbox.Forgetter { return mysqlstore.Inbox{DB: s.pool} }
-
-// InboxOf implements database.Database.
-func (s *server) InboxOf(consumer string) sideeffect.Inbox {
-	return sideeffect.InboxOf(mysqlstore.Inbox{DB: s.pool}, consumer)
-}
 
 // ExpireLeases implements database.Database.
 func (s *server) ExpireLeases(ctx context.Context, route, owner string) error {

@@ -16,9 +16,9 @@ import (
 // Inbox implements database.Database.
 func (p *DB) Inbox() inbox.Forgetter { return pgstore.Inbox{DB: p.Pool, Schema: p.Schema} }
 
-// InboxOf implements database.Database.
-func (p *DB) InboxOf(consumer string) sideeffect.Inbox {
-	return sideeffect.InboxOf(pgstore.Inbox{DB: p.Pool, Schema: p.Schema}, consumer)
+// Records implements database.Database.
+func (p *DB) Records() *sideeffect.Records {
+	return sideeffect.NewRecords(pgstore.Inbox{DB: p.Pool, Schema: p.Schema})
 }
 
 // ExpireLeases implements database.Database.

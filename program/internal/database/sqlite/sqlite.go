@@ -20,7 +20,6 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/doctor"
@@ -296,11 +295,6 @@ func (s *sqlite) Read(_ context.Context, read func(tail.Reader) error) error {
 
 // Inbox implements database.Database.
 func (s *sqlite) Inbox() inbox.Forgetter { return sqlitestore.Inbox{DB: s.store.DB()} }
-
-// InboxOf implements database.Database.
-func (s *sqlite) InboxOf(consumer string) sideeffect.Inbox {
-	return sideeffect.InboxOf(sqlitestore.Inbox{DB: s.store.DB()}, consumer)
-}
 
 // ExpireLeases implements database.Database.
 func (s *sqlite) ExpireLeases(ctx context.Context, route, owner string) error {

@@ -1,0 +1,68 @@
+package sideeffect_test
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/sideeffect"
+)
+
+// slowStore takes a millisecond for each round trip. It has no transactions.
+type slowStore struct {
+	inbox.Store[struct{}]
+	mu         sync.Mutex
+	recorded   []uuid.UUID
+	roundTrips int
+}
+
+func (s *slowStore) AnyRecorded(_ context.Context, _ string, ids []uuid.UUID) (known bool, _ error) {
+	s.roundTrip(func() {
+		known = slices.ContainsFunc(ids, func(id uuid.UUID) bool { return slices.Contains(s.recorded, id) })
+	})
+	return known, nil
+}
+
+func (s *slowStore) RecordAll(_ context.Context, _ string, ids []uuid.UUID) error {
+	s.roundTrip(func() { s.recorded = append(s.recorded, ids...) })
+	return nil
+}
+
+func (s *slowStore) roundTrip(work func()) {
+	time.Sleep(time.Millisecond)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.roundTrips++
+	work()
+}
+
+func TestOverlappingCallsShareRoundTrips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const messages = 100
+		store := &slowStore{}
+		records := sideeffect.NewRecords[struct{}](store)
+		var calls sync.WaitGroup
+		for range messages {
+			calls.Go(func() {
+				id := uuid.New()
+				err := records.Run(t.Context(), "mail", id, slog.Default(), func() error { return nil })
+				store.mu.Lock()
+				defer store.mu.Unlock()
+				if err != nil || !slices.Contains(store.recorded, id) {
+					t.Errorf("a call has ended without its record: %v", err)
+				}
+			})
+		}
+		calls.Wait()
+		if store.roundTrips > 10 {
+			t.Errorf("%d messages took %d round trips", messages, store.roundTrips)
+		}
+	})
+}

@@ -1,0 +1,62 @@
+package mysql
+
+import (
+	"crypto/rand"
+	"database/sql"
+	"sync/atomic"
+	"testing"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/recordtest"
+	"github.com/postrider/postrider/store/mysqlstore"
+)
+
+func TestRecords(t *testing.T) {
+	mysqltest.Each(t, func(t *testing.T, flavor mysqltest.Flavor) {
+		must := func(_ any, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		login, statements := mysqltest.Database(t, flavor), new(atomic.Int64)
+		root := mysqltest.Open(t, login)
+		must(mysqlstore.MigrateInbox(t.Context(), root))
+		open := func(rights string, settings map[string]string) records {
+			user := login.Clone()
+			user.User, user.Passwd, user.Params = "u"+rand.Text(), rand.Text(), settings
+			must(root.Exec(`CREATE USER ` + user.User + ` IDENTIFIED BY '` + user.Passwd + `'`))
+			must(root.Exec(`GRANT ` + rights + ` ON postrider_inbox TO ` + user.User))
+			connector, err := mysql.NewConnector(user)
+			must(connector, err)
+			return records{mysqlstore.Inbox{DB: recordtest.OpenCounted(t, connector, statements)}}
+		}
+		readOnly := map[string]string{"transaction_read_only": "1"}
+		if flavor == mysqltest.MariaDB {
+			readOnly = map[string]string{"tx_read_only": "1"}
+		}
+		recordtest.Run(t, recordtest.Fixture[*sql.Tx]{
+			Store: open("SELECT, INSERT, DELETE", nil), Statements: statements, PerMessage: 2,
+			Hold: func(t *testing.T, id uuid.UUID) func() {
+				tx, err := root.BeginTx(t.Context(), nil)
+				must(tx, err)
+				must(tx.Exec(`INSERT INTO postrider_inbox (consumer, id) VALUES (?, ?)`, []byte(recordtest.Consumer), id[:]))
+				return func() { must(nil, tx.Commit()) }
+			},
+			Unwritable: map[string]sideeffect.Store[*sql.Tx]{
+				"read-only":          open("SELECT, INSERT, DELETE", readOnly),
+				"no right to insert": open("SELECT, DELETE", nil),
+			},
+		})
+
+		t.Run("the right to insert is enough", func(t *testing.T) {
+			if known, err := sideeffect.NewRecords(open("INSERT", nil)).Known(t.Context(), "mail", uuid.New()); known || err != nil {
+				t.Errorf("known: %t, error: %v", known, err)
+			}
+		})
+	})
+}

@@ -1,0 +1,66 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/pgtx"
+)
+
+// A handler without a transaction needs one round trip before its call, and one after it.
+//
+// The check is an INSERT that is rolled back, because no read can see an uncommitted record: that of a batch,
+// or of inbox_record. It also fails for every reason that would keep the record from being written.
+
+// tryRecordAllSQL is tryRecordBatchSQL without the new IDs, for which a role would need to read the table.
+const tryRecordAllSQL = tryLockSQL + `, added AS (` + insertRecordsSQL + ` RETURNING 1)
+	SELECT free, (SELECT count(*) FROM added) FROM try`
+
+// AnyRecorded checks the inbox for handlers without a transaction. Applications do not need it.
+func (i Inbox) AnyRecorded(ctx context.Context, consumer string, ids []uuid.UUID) (bool, error) {
+	var added int
+	var batch pgx.Batch
+	batch.Queue(string(pgtx.Write))
+	i.queueRecords(&batch, consumer, ids, &added)
+	batch.Queue("ROLLBACK") // after an error it is skipped, and the pool drops the connection
+	err := i.onConnection(ctx, func(conn *pgx.Conn) error { return conn.SendBatch(ctx, &batch).Close() })
+	return err == nil && added < len(ids), err
+}
+
+// RecordAll writes the inbox for handlers without a transaction. Applications do not need it.
+func (i Inbox) RecordAll(ctx context.Context, consumer string, ids []uuid.UUID) error {
+	var batch pgx.Batch
+	i.queueRecords(&batch, consumer, ids, new(int))
+	return i.onConnection(ctx, func(conn *pgx.Conn) error {
+		defer pgtx.DisableCancel(conn.PgConn())() // the statement includes its commit
+		return conn.SendBatch(ctx, &batch).Close()
+	})
+}
+
+// queueRecords adds the statement that inserts the records. It counts the new ones in added.
+func (i Inbox) queueRecords(batch *pgx.Batch, consumer string, ids []uuid.UUID, added *int) {
+	texts := uuid.UUIDs(ids).Strings()
+	query := batch.Queue(i.Schema.sql(tryRecordAllSQL), consumer, texts[0], i.Schema.Name(), strings.Join(texts, ","))
+	query.QueryRow(func(row pgx.Row) error {
+		var free bool
+		if err := row.Scan(&free, added); err != nil || free {
+			return err
+		}
+		return contract.ErrRecordHeld
+	})
+}
+
+// onConnection calls use with a connection of the pool, within the deadline of a route.
+func (i Inbox) onConnection(ctx context.Context, use func(*pgx.Conn) error) error {
+	pool, isPool := i.DB.(*pgxpool.Pool)
+	if !isPool {
+		return errors.ErrUnsupported
+	}
+	return useBriefly(ctx, pool, use)
+}
