@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -18,13 +17,14 @@ import (
 // message without a partner.
 func difference(got, want []outbox.Message) string {
 	const none = -1
+	plainGot, plainWant := withPlainPayloads(got), withPlainPayloads(want)
 	partner := slices.Repeat([]int{none}, len(got)) // indexes of want
 	// A wanted message with few fields may hold the only match of another one. Then pair finds it
 	// a new partner.
 	var pair func(w int, tried []bool) bool
 	pair = func(w int, tried []bool) bool {
 		for g := range got {
-			if tried[g] || !matches(got[g], want[w]) {
+			if tried[g] || !matches(plainGot[g], plainWant[w]) {
 				continue
 			}
 			tried[g] = true
@@ -71,15 +71,22 @@ func matchesTime(got, want time.Time) bool {
 }
 
 func matchesPayload(got, want []byte) bool {
-	return want == nil || bytes.Equal(got, want) || json.Valid(got) && json.Valid(want) && reflect.DeepEqual(jsonValue(got), jsonValue(want))
+	return want == nil || bytes.Equal(got, want)
 }
 
-// jsonValue decodes valid JSON. Numbers stay texts, so that large ones lose no digits.
-func jsonValue(text []byte) (value any) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	_ = decoder.Decode(&value)
-	return value
+// withPlainPayloads returns copies in which equal JSON values have equal bytes.
+func withPlainPayloads(messages []outbox.Message) []outbox.Message {
+	plain := slices.Clone(messages)
+	for i, m := range plain {
+		if json.Valid(m.Payload) {
+			decoder := json.NewDecoder(bytes.NewReader(m.Payload))
+			decoder.UseNumber() // so that large numbers lose no digits
+			var value any
+			_ = decoder.Decode(&value)
+			plain[i].Payload, _ = json.Marshal(value) // it was decoded from JSON
+		}
+	}
+	return plain
 }
 
 // describe returns the fields that a message sets, in one line.
