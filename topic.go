@@ -97,33 +97,33 @@ var errNilTx = errors.New("the transaction is nil: begin one, and pass it")
 // If the message is invalid, nothing is written, tx stays usable, and the error names the field. After
 // a database error, roll tx back.
 func (t *Topic[T]) Enqueue(ctx context.Context, tx pgx.Tx, key string, data T, options ...EnqueueOptions) error {
-	if isNil(tx) {
-		return t.wrap(errNilTx)
-	}
 	m, err := t.Encode(key, data, options...)
 	if err != nil {
 		return err
 	}
-	writer := outbox.NewWriter(pgstore.Pgx{Schema: t.shared.Schema}).WithHeaders(t.headers)
-	return t.wrap(writer.Enqueue(ctx, tx, m))
+	return enqueue(ctx, t, pgstore.Pgx{Schema: t.shared.Schema}, tx, m)
 }
 
 // EnqueueSQL is Enqueue for a *sql.Tx, and for the transactions of libraries such as sqlx and bun. It needs
 // PostgreSQL. On another database, pass the result of Encode to an [outbox.Writer].
 func (t *Topic[T]) EnqueueSQL(ctx context.Context, tx outbox.SQLTx, key string, data T, options ...EnqueueOptions) error {
-	if isNil(tx) {
-		return t.wrap(errNilTx)
-	}
 	m, err := t.Encode(key, data, options...)
 	if err != nil {
 		return err
 	}
-	writer := outbox.NewWriter(pgstore.AnySQL{Schema: t.shared.Schema}).WithHeaders(t.headers)
-	return t.wrap(writer.Enqueue(ctx, tx, m))
+	return enqueue(ctx, t, pgstore.AnySQL{Schema: t.shared.Schema}, tx, m)
+}
+
+// enqueue writes encoded messages of the topic.
+func enqueue[T, Tx any](ctx context.Context, t *Topic[T], store outbox.Inserter[Tx], tx Tx, messages ...outbox.Message) error {
+	if isNil(tx) {
+		return t.wrap(errNilTx)
+	}
+	return t.wrap(outbox.NewWriter(store).WithHeaders(t.headers).Enqueue(ctx, tx, messages...))
 }
 
 // Encode validates data and returns it as a message for an [outbox.Writer]. Use a Writer to enqueue
-// many messages in one round trip, for large payloads, or on other databases. Encode does not apply
+// to several topics in one round trip, for large payloads, or on other databases. Encode does not apply
 // TopicOptions.Headers.
 func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox.Message, error) {
 	o, err := atMostOne(options)

@@ -202,7 +202,7 @@ var (
 	_ outbox.KeyLocker[outbox.SQLTx] = AnySQL{}
 )
 
-// Insert sends the messages one by one. The error wraps ErrNoSchema if the tables are missing.
+// Insert sends up to 1,000 messages in each statement. The error wraps ErrNoSchema if the tables are missing.
 func (s SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error {
 	return AnySQL(s).Insert(ctx, tx, msgs)
 }
@@ -212,21 +212,18 @@ func (s SQL) LockKeys(ctx context.Context, tx *sql.Tx, keys []string) error {
 	return AnySQL(s).LockKeys(ctx, tx, keys)
 }
 
-// Insert sends the messages one by one. The error wraps ErrNoSchema if the tables are missing.
+// Insert sends up to 1,000 messages in each statement. The error wraps ErrNoSchema if the tables are missing.
 func (s AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
 	tx, err := sqltx.Plain(tx)
 	if err != nil {
 		return err
 	}
-	statement := s.Schema.sql(enqueueSQL)
-	for i := range msgs {
-		args, err := messageArgs(msgs[i].ID.String(), &msgs[i])
-		if err != nil {
+	for len(msgs) > 0 {
+		page := firstPage(msgs)
+		if err := s.insertPage(ctx, tx, page); err != nil {
 			return err
 		}
-		if err := s.call(ctx, tx, statement, args...); err != nil {
-			return err
-		}
+		msgs = msgs[len(page):]
 	}
 	return nil
 }

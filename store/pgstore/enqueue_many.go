@@ -1,0 +1,76 @@
+package pgstore
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// database/sql has neither pipelines nor arrays, so several messages travel as one JSON document.
+const enqueueManySQL = `SELECT pg_catalog.count({s}.enqueue(topic, pg_catalog.decode(payload, 'base64'), key, type,
+		headers::pg_catalog.json, content_type, not_before, expires, id))
+	FROM pg_catalog.json_to_recordset($1::pg_catalog.text::pg_catalog.json) AS m (topic pg_catalog.text, payload pg_catalog.text,
+		key pg_catalog.text, type pg_catalog.text, headers pg_catalog.text, content_type pg_catalog.text,
+		not_before pg_catalog.timestamptz, expires pg_catalog.timestamptz, id pg_catalog.uuid)`
+
+// enqueueRow is a row of enqueueManySQL.
+type enqueueRow struct {
+	Topic       string    `json:"topic"`
+	Payload     []byte    `json:"payload"`
+	Key         string    `json:"key"`
+	Type        string    `json:"type"`
+	Headers     any       `json:"headers"`
+	ContentType string    `json:"content_type"`
+	NotBefore   any       `json:"not_before"`
+	Expires     any       `json:"expires"`
+	ID          uuid.UUID `json:"id"`
+}
+
+// These limit one statement. So a large message goes alone, and is not encoded.
+const (
+	enqueuePage      = 1000
+	enqueuePageBytes = 512 << 10
+)
+
+// firstPage returns the messages of the next statement: at least one.
+func firstPage(msgs []outbox.Message) []outbox.Message {
+	size := 0
+	for i := range msgs {
+		size += len(msgs[i].Payload)
+		for name, value := range msgs[i].Headers {
+			size += len(name) + len(value)
+		}
+		if i == enqueuePage || size > enqueuePageBytes {
+			return msgs[:max(i, 1)]
+		}
+	}
+	return msgs
+}
+
+// insertPage writes the messages with one statement. tx comes from sqltx.Plain.
+func (s AnySQL) insertPage(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
+	if len(msgs) == 1 {
+		args, err := messageArgs(msgs[0].ID.String(), &msgs[0])
+		if err != nil {
+			return err
+		}
+		return s.call(ctx, tx, s.Schema.sql(enqueueSQL), args...)
+	}
+	rows := make([]enqueueRow, len(msgs))
+	for i := range msgs {
+		m := &msgs[i]
+		headers, err := headersArg(m)
+		if err != nil {
+			return err
+		}
+		rows[i] = enqueueRow{m.Topic, payloadArg(m), m.Key, m.Type, headers, m.ContentType, timeArg(m.NotBefore), timeArg(m.Expires), m.ID}
+	}
+	document, err := json.Marshal(rows)
+	if err != nil {
+		return err
+	}
+	return s.call(ctx, tx, s.Schema.sql(enqueueManySQL), string(document))
+}
