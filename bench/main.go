@@ -20,11 +20,15 @@
 //
 // Section workers has handlers in Node.js and Python beside pg-boss and procrastinate.
 //
+// Section calls has handlers without a transaction, beside Graphile Worker.
+//
 // Section idle has what installations without messages cost their database, beside River and pg-boss.
 // Section wake has the latency of their first message, beside River and Graphile Worker.
 // Section commit has what producers pay for the trigger at commit.
 //
 // Section enqueue has what a message adds to a transaction in Node.js and Python.
+// Section bulk has 10,000 typed messages beside one INSERT.
+// Section encode has a large typed payload in Python beside json.dumps.
 //
 // Section sustained has the highest rate that writers and one relay keep up together.
 //
@@ -156,7 +160,7 @@ func parse(args []string) (options, error) {
 		o.sections = sections
 	}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
-	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half, workers a twentieth, and batches up to a quarter")
+	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half, workers, calls and bulk a twentieth, and batches up to a quarter")
 	flags.IntVar(&o.batch, "batch", 100, "the batch size in section batches")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each contender runs")
 	flags.IntVar(&o.installations, "installations", 25, "how many of each contender wait at the same time in section wake, each with its own database")
@@ -258,6 +262,8 @@ var sections = []section{
 	{"relays", (*bench).relaysSection},
 	{"producers", (*bench).producersSection},
 	{"enqueue", (*bench).enqueueSection},
+	{"bulk", (*bench).bulkSection},
+	{"encode", (*bench).encodeSection},
 	{"sustained", (*bench).sustainedSection},
 	{"latency", (*bench).latencySection},
 	{"trickle", (*bench).trickleSection},
@@ -269,6 +275,7 @@ var sections = []section{
 	{"retention", (*bench).retentionSection},
 	{"handlers", (*bench).handlersSection},
 	{"workers", (*bench).workersSection},
+	{"calls", (*bench).callsSection},
 	{"batches", (*bench).batchesSection},
 	{"timers", (*bench).timersSection},
 	{"verify", (*bench).verifySection},

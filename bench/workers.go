@@ -70,7 +70,8 @@ func (b *bench) measureWorkers(ctx context.Context, dir, binary string, contende
 			c := contenders[at]
 			cmd := exec.Command(c.command[0], c.command[1:]...)
 			cmd.Dir = dir
-			cmd.Env = append(os.Environ(), "BINARY="+binary, "TRANSACTIONS="+strconv.Itoa(contender.HandlerTransactions), "BATCH_SIZE="+strconv.Itoa(b.batch))
+			cmd.Env = append(os.Environ(), "BINARY="+binary, "TRANSACTIONS="+strconv.Itoa(contender.HandlerTransactions), "BATCH_SIZE="+strconv.Itoa(b.batch),
+				"MESSAGES="+strconv.Itoa(c.messages))
 			if err := b.runWorker(ctx, cmd, c.messages, &got[at]); err != nil {
 				return nil, fmt.Errorf("%s: %w", c.name, err)
 			}

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"strconv"
+	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -34,11 +36,12 @@ type sourceOrder struct {
 
 var sourceOrders = postrider.NewTopic[sourceOrder]("orders")
 
-// runGoWorker runs the contender "single" or "batches".
+// runGoWorker runs the contender "single", "batches", "calls" or bulkContender.
 func runGoWorker(ctx context.Context, name string, stdin io.Reader, stdout io.Writer) error {
 	config, configErr := pgxpool.ParseConfig(os.Getenv("DATABASE_URL"))
 	batchSize, sizeErr := strconv.Atoi(os.Getenv("BATCH_SIZE"))
-	if err := errors.Join(configErr, sizeErr); err != nil {
+	total, totalErr := strconv.Atoi(os.Getenv("MESSAGES"))
+	if err := errors.Join(configErr, sizeErr, totalErr); err != nil {
 		return err
 	}
 	config.MaxConns = workerPoolSize
@@ -48,6 +51,9 @@ func runGoWorker(ctx context.Context, name string, stdin io.Reader, stdout io.Wr
 	}
 	defer pool.Close()
 
+	if name == bulkContender {
+		return timeBulk(ctx, pool, total, stdout)
+	}
 	if err := enqueueSource(ctx, pool); err != nil {
 		return err
 	}
@@ -57,8 +63,11 @@ func runGoWorker(ctx context.Context, name string, stdin io.Reader, stdout io.Wr
 	}
 
 	handler := sourceOrders.Handle("billing", writeInvoice)
-	if name == "batches" {
+	switch name {
+	case "batches":
 		handler = sourceOrders.HandleBatch("billing", writeInvoices, postrider.HandlerOptions{BatchSize: batchSize})
+	case "calls":
+		handler = sourceOrders.HandleWithoutTx("mail", noteOrders(pool, total), postrider.HandlerOptions{Concurrency: contender.HandlerTransactions})
 	}
 	return postrider.Work(ctx, pool, postrider.Options{}, handler)
 }
@@ -90,4 +99,19 @@ func writeInvoices(ctx context.Context, tx pgx.Tx, messages []postrider.Received
 	}
 	_, err := tx.Exec(ctx, `INSERT INTO invoices (order_id, n) SELECT * FROM unnest($1::text[], $2::integer[])`, keys, numbers)
 	return err
+}
+
+// noteOrders returns a handler that only notes its order. The last call writes all invoices, with the times of their calls.
+func noteOrders(pool *pgxpool.Pool, total int) func(context.Context, postrider.Received[sourceOrder]) error {
+	var mu sync.Mutex
+	var noted [][]any
+	return func(ctx context.Context, m postrider.Received[sourceOrder]) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if noted = append(noted, []any{m.Data.Key, m.Data.N, time.Now()}); len(noted) < total {
+			return nil
+		}
+		_, err := pool.CopyFrom(ctx, pgx.Identifier{"invoices"}, []string{"order_id", "n", "at"}, pgx.CopyFromRows(noted))
+		return err
+	}
 }

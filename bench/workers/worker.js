@@ -1,6 +1,7 @@
 // Usage: worker.js CONTENDER. It enqueues the rows of the table source, prints a line, and then
 // handles them from the first line on stdin until SIGTERM.
 import { once } from 'node:events';
+import { Logger, makeWorkerUtils, run } from 'graphile-worker';
 import pg from 'pg';
 import { PgBoss } from 'pg-boss';
 import { enqueue, topic, transaction, work } from 'postrider';
@@ -85,10 +86,38 @@ async function pgBossTransactional() {
   });
 }
 
+// A call without a transaction only notes its order. The last one writes all invoices, with the times of their calls.
+const NOTED = 'INSERT INTO invoices SELECT key, n, to_timestamp(at / 1000) FROM json_to_recordset($1) AS _ (key text, n integer, at float8)';
+const total = Number(process.env.MESSAGES);
+const noted = [];
+async function note({ key, n }) {
+  if (noted.push({ key, n, at: performance.now() }) >= total) await pool.query(NOTED, [JSON.stringify(noted)]);
+}
+
+async function postriderCalls() {
+  await fillOutbox();
+  const handlers = [topic('orders').handleWithoutTx('mail', ({ data }) => note(data), { concurrency })];
+  await work({ databaseUrl, binary, pool, handlers });
+}
+
+// Its log would have a line for each job.
+async function graphile(worker) {
+  const options = { connectionString: databaseUrl, logger: new Logger(() => () => {}) };
+  const producer = await makeWorkerUtils(options);
+  await producer.migrate();
+  await fill((orders) => producer.addJobs(orders.map((payload) => ({ identifier: 'orders', payload }))));
+  await producer.release();
+  await run({ ...options, concurrency, noHandleSignals: true, taskList: { orders: note }, preset: { worker } });
+}
+
 const contenders = {
   node: () => postrider(concurrency),
   queued: () => postrider(4 * concurrency), // like pg-boss, it has more messages in hand than connections
   batches: postriderBatches,
+  calls: postriderCalls,
+  graphile: () => graphile({}),
+  // https://worker.graphile.org/docs/performance
+  'graphile-batching': () => graphile({ localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 }),
   pgboss: pgBoss,
   'pgboss-transactional': pgBossTransactional,
   'pgboss-batches': pgBossBatches,

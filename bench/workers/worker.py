@@ -1,8 +1,10 @@
 """Usage: worker.py CONTENDER. It is the counterpart of worker.js."""
 
 import asyncio
+import itertools
 import os
 import sys
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -19,6 +21,8 @@ URL, TRANSACTIONS = os.environ["DATABASE_URL"], int(os.environ["TRANSACTIONS"])
 POOL_SIZE = TRANSACTIONS + max(TRANSACTIONS // 3, 1)
 INVOICE = "INSERT INTO invoices (order_id, n) VALUES (%(key)s, %(n)s)"
 INVOICES = "INSERT INTO invoices (order_id, n) SELECT * FROM unnest(%s::text[], %s::integer[])"
+NOTED = """INSERT INTO invoices SELECT key, n, to_timestamp(at)
+    FROM unnest(%s::text[], %s::integer[], %s::float8[]) AS _ (key, n, at)"""
 BATCH_SIZE = int(os.environ["BATCH_SIZE"])
 RECORD = "INSERT INTO postrider.inbox (consumer, id) VALUES ('billing', %(id)s) ON CONFLICT DO NOTHING"
 OPTIONS: dict[str, Any] = {
@@ -95,6 +99,43 @@ async def run_asyncio_batches() -> None:
         await postrider.aio.work(bill, transaction=pool.connection, database_url=URL, binary=OPTIONS["binary"])
 
 
+class Notes:
+    """A call without a transaction only notes its order. The last one writes all invoices, with their calls' times."""
+
+    def __init__(self) -> None:
+        self.rows: list[tuple[str, int, float]] = []
+        self.numbers = itertools.count(1)
+        self.total = int(os.environ["MESSAGES"])
+
+    def add(self, order: Order) -> None:
+        self.rows.append((order.key, order.n, time.time()))
+        if next(self.numbers) >= self.total:
+            with psycopg.connect(URL) as connection:
+                connection.execute(NOTED, [list(column) for column in zip(*self.rows, strict=True)])
+
+
+def run_threads_calls() -> None:
+    notes = Notes()
+
+    @ORDERS.handle_without_tx("mail", concurrency=TRANSACTIONS)
+    def mail(message: postrider.Received[Order]) -> None:
+        notes.add(message.data)
+
+    fill_outbox()
+    postrider.work(mail, database_url=URL, binary=OPTIONS["binary"])
+
+
+async def run_asyncio_calls() -> None:
+    notes = Notes()
+
+    @ORDERS.handle_without_tx("mail", concurrency=TRANSACTIONS)
+    async def mail(message: postrider.Received[Order]) -> None:
+        notes.add(message.data)
+
+    fill_outbox()
+    await postrider.aio.work(mail, database_url=URL, binary=OPTIONS["binary"])
+
+
 async def run_procrastinate() -> None:
     # Async tasks and this concurrency are from its how-to guide on concurrency.
     concurrency = 30
@@ -117,6 +158,8 @@ async def run_procrastinate() -> None:
 CONTENDERS: dict[str, Callable[[], None]] = {
     "threads": run_threads,
     "threads-batches": run_threads_batches,
+    "threads-calls": run_threads_calls,
+    "asyncio-calls": lambda: asyncio.run(run_asyncio_calls()),
     "asyncio": lambda: asyncio.run(run_asyncio()),
     "asyncio-batches": lambda: asyncio.run(run_asyncio_batches()),
     "procrastinate": lambda: asyncio.run(run_procrastinate()),
