@@ -3,12 +3,13 @@
 import dataclasses
 import json
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
 from enum import Enum, Flag
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, NoReturn, Union, get_args, get_origin, get_type_hints
 
-from . import _pydantic, _round_trip, _shapes
+from . import _plain, _pydantic, _round_trip, _shapes
 from ._invalid import Invalid, Missing, TooDeep
 from ._shapes import Shape
 
@@ -18,6 +19,8 @@ _SUPPORTED = (
 )
 _QUALIFIERS = ("Required", "NotRequired", "ReadOnly", "Final")  # by name, because typing_extensions has its own
 _EXACT = Context(prec=MAX_PREC, Emin=MIN_EMIN, Emax=MAX_EMAX, traps=[])
+# It gets only converted values, which have no cycles.
+_dumps = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":")).encode
 
 
 class Codec:
@@ -28,10 +31,19 @@ class Codec:
         self.shape = compiler.shape(annotation, getattr(annotation, "__name__", "the payload"))
         self.parse_float = _EXACT.create_decimal if compiler.has_decimals else None
         compiler.anything.gets_decimals = compiler.has_decimals
+        self.plain = _plain.converter(self.shape, {})
 
     def encode(self, value: object) -> bytes:
+        with suppress(Exception):  # the full way accepts the value, or says what is wrong with it
+            return self.encode_plain(value)
+        return self.encode_and_read_back(value)
+
+    def encode_plain(self, value: object) -> bytes:
+        return _dumps(self.plain.convert(value, 0)).encode()
+
+    def encode_and_read_back(self, value: object) -> bytes:
         try:
-            text = json.dumps(self.shape.encode(value), ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+            text = _dumps(self.shape.encode(value))
         except RecursionError:
             raise TooDeep from None
         except ValueError:

@@ -15,6 +15,9 @@ from ._invalid import TooDeep
 
 Encoder = Callable[[Any], object] | type[json.JSONEncoder] | None
 
+# The types that `json` reads back as they were written.
+LEAVES: frozenset[type] = frozenset({str, int, float, bool, type(None)})
+
 
 def dumps(payload: object, encoder: Encoder) -> str:
     if encoder is not None and not callable(encoder):
@@ -54,12 +57,15 @@ def convert(value: Any, custom: Callable[[Any], object] | None) -> object:
     raise TypeError(f"the payload has a {type(value).__name__}, which JSON lacks: convert it, or pass encoder=")
 
 
-def _check_names(value: object) -> None:
+def _check_names(value: Any) -> None:
     """json.dumps turns the keys 1 and "1" into the same name."""
     if isinstance(value, dict):
-        if not all(isinstance(name, str) for name in value):
-            raise TypeError("the payload has a dict with a key that is not a str, which JSON would change")
-        value = list(value.values())
-    if isinstance(value, list | tuple):
-        for item in value:
+        for name in value:
+            if not isinstance(name, str):
+                raise TypeError("the payload has a dict with a key that is not a str, which JSON would change")
+        value = value.values()
+    elif not isinstance(value, list | tuple):
+        return
+    for item in value:
+        if type(item) not in LEAVES:
             _check_names(item)

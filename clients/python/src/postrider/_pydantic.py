@@ -12,6 +12,8 @@ from typing import Any, get_args
 from ._invalid import ANY_KEY, Invalid, Missing, TooDeep, at, check_exact_int, check_portable, expected
 from ._pydantic_aliases import Aliases
 
+DUMP_OPTIONS = {"by_alias": True, "round_trip": True, "warnings": False}  # a warning would show the value
+
 _EMPTY: dict[str, Callable[[], object]] = {
     "list_type": list,
     "tuple_type": list,
@@ -45,6 +47,10 @@ class Model:
         schema = repr(self.kind.__pydantic_core_schema__)
         return "'type': 'decimal'" in schema or "DecimalValidator" in schema  # the latter in early pydantic 2
 
+    @property
+    def has_serializers(self) -> bool:
+        return "'serialization':" in repr(self.kind.__pydantic_core_schema__)
+
     @cached_property
     def aliases(self) -> Aliases:
         return Aliases(self.kind.__pydantic_core_schema__)
@@ -71,11 +77,10 @@ class Model:
     def encode(self, value: Any) -> Any:
         if not isinstance(value, self.kind):
             raise expected(f"an instance of {self.kind.__name__}", value)
-        options = {"by_alias": True, "round_trip": True, "warnings": False}  # a warning would show the value
         try:
-            fields = value.model_dump(**options)
+            fields = value.model_dump(**DUMP_OPTIONS)
             self.check(fields, check_portable)  # pydantic would write NaN as null
-            text = value.model_dump_json(**options)
+            text = value.model_dump_json(**DUMP_OPTIONS)
         except (TypeError, ValueError) as error:
             if "depth exceeded" in str(error) or "Circular reference" in str(error):  # these have no class
                 raise TooDeep from None
