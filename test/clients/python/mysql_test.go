@@ -15,7 +15,7 @@ func TestThePackageOnMySQL(t *testing.T) {
 	must(0, os.CopyFS(dir, os.DirFS("testdata")))
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		mysqlclients.Check(t, f, []string{"SQLAlchemy", "Session", "AsyncSQLAlchemy", "Django"}, func(env string) {
-			run(t, dir, []string{env, "VECTORS=" + must(filepath.Abs(vectors)), keepBytecode}, python, "-m", "unittest", "test_order", "test_timers", "test_limits.Sizes.test_payload", "test_mysql")
+			run(t, dir, []string{env, "VECTORS=" + must(filepath.Abs(vectors)), keepBytecode}, python, "-m", "unittest", "test_many", "test_order", "test_timers", "test_limits.Sizes.test_payload", "test_mysql")
 		})
 	})
 }

@@ -40,7 +40,7 @@ func TestThePackage(t *testing.T) {
 	must(pgstore.Migrate(t.Context(), admin, pgstore.Options{Schema: "large", Shards: 1}))
 	must(0, pgstore.AllowLargePayloads(t.Context(), admin, "large"))
 	env := []string{"URLS=" + string(must(json.Marshal(urls))), "ODD_SCHEMA=" + odd, "VECTORS=" + must(filepath.Abs(vectors)), keepBytecode}
-	run(t, dir, env, python, "-m", "unittest", "test_database", "test_libraries", "test_sessions", "test_order", "test_import", "test_overlap", "test_payloads", "test_topics", "test_round_trip", "test_columns", "test_drain", "test_drain_commit", "test_drain_events", "test_limits", "test_timers", "test_decoders", "test_webhooks")
+	run(t, dir, env, python, "-m", "unittest", "test_database", "test_libraries", "test_sessions", "test_order", "test_import", "test_overlap", "test_payloads", "test_topics", "test_round_trip", "test_plain", "test_many", "test_columns", "test_drain", "test_drain_commit", "test_drain_events", "test_limits", "test_timers", "test_decoders", "test_webhooks")
 	run(t, dir, append(env, "PSYCOPG2=1"), python, "-m", "unittest", "test_database")
 
 	want := committed()

@@ -51,7 +51,7 @@ func TestThePackageOnSQLite(t *testing.T) {
 	released := must(gzip.NewReader(bytes.NewReader(must(os.ReadFile("../../compat/testdata/3ffaded/sqlite.db.gz")))))
 	must(0, os.WriteFile(filepath.Join(dir, "first.db"), must(io.ReadAll(released)), 0o600))
 	env := []string{"SQLITE=" + filepath.Join(dir, "shop.db"), "FIRST_RELEASE=first.db", "VECTORS=" + must(filepath.Abs(vectors))}
-	run(t, dir, append(env, searchPath(python), keepBytecode), python, "-m", "unittest", "test_sqlite", "test_sqlite_loans")
+	run(t, dir, append(env, searchPath(python), keepBytecode), python, "-m", "unittest", "test_many", "test_sqlite", "test_sqlite_loans")
 }
 
 func TestTheRecipeForSQLite(t *testing.T) {

@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any
 
+from ._message import name_item
+
 _MAX_TEXT_BYTES = {"topic": 255, "key": 1024, "type": 255, "content_type": 255}
 _MAX_PAYLOAD_BYTES = 16 << 20
 _MAX_LARGE_PAYLOAD_BYTES = 64 << 20
@@ -25,14 +27,17 @@ def check_texts(row: Mapping[str, Any]) -> None:
         _check_size(row["topic"], field, len(row.get(field, "").encode()), limit)
 
 
-def first_large(rows: list[dict[str, Any]]) -> dict[str, Any] | None:
-    """Return a message that a database takes only if it allows large payloads."""
-    return next((row for row in rows if _payload_bytes(row) > _MAX_PAYLOAD_BYTES), None)
-
-
-def refuse_large(row: Mapping[str, Any]) -> None:
+def refusal_if_large(rows: list[dict[str, Any]]) -> ValueError | None:
+    """Return the error for the first message that a database takes only if it allows large payloads."""
     advice = f": `postrider migrate up --large-payloads` allows {_MAX_LARGE_PAYLOAD_BYTES}"
-    _check_size(row["topic"], "the payload", _payload_bytes(row), _MAX_PAYLOAD_BYTES, advice)
+    for index, row in enumerate(rows):
+        try:
+            _check_size(row["topic"], "the payload", _payload_bytes(row), _MAX_PAYLOAD_BYTES, advice)
+        except ValueError as error:
+            if len(rows) > 1:
+                name_item(error, index)
+            return error
+    return None
 
 
 def _payload_bytes(row: Mapping[str, Any]) -> int:

@@ -114,9 +114,16 @@ def encode_key(key: Key) -> str:
 def check_text(what: str, text: object) -> str:
     if not isinstance(text, str):
         raise TypeError(f"{what} must be a str, not {type(text).__name__}")
-    if b"\0" in text.encode():  # encode refuses a lone surrogate
+    if b"\0" in _encode_text(what, text):
         raise ValueError(f"{what} contains a NUL character, which databases refuse in text")
     return text
+
+
+def _encode_text(what: str, text: str) -> bytes:
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        raise ValueError(f"{what} contains a lone surrogate, which UTF-8 lacks") from None
 
 
 def encode_headers(headers: Mapping[str, str]) -> str | None:
@@ -125,7 +132,7 @@ def encode_headers(headers: Mapping[str, str]) -> str | None:
             raise TypeError(f"header {name!r}: name and value must be str")
         if not name:
             raise ValueError("a header has an empty name")
-        (name + value).encode()  # refuses a lone surrogate
+        _encode_text("a header", name + value)
     return json.dumps(dict(headers), separators=(",", ":")) if headers else None
 
 
@@ -143,6 +150,23 @@ def new_id() -> UUID:
     """Return a UUID of version 7. These sort by time, which keeps the index of an inbox compact."""
     bits = time.time_ns() // 1_000_000 << 80 | int.from_bytes(os.urandom(10))
     return UUID(int=bits & ~(0xF << 76 | 0x3 << 62) | 0x7 << 76 | 0x2 << 62)
+
+
+def message_id(given: UUID | str | None) -> UUID:
+    if given is None:
+        return new_id()
+    try:
+        return UUID(str(given))
+    except ValueError:
+        raise ValueError("id is not a UUID") from None
+
+
+def name_item(error: Exception, index: int) -> None:
+    """Add the index of a list's item to its error. Another class, as from an encoder, may give `args` a meaning."""
+    if type(error) in (TypeError, ValueError):
+        error.args = (f"item {index}: {error}",)
+    else:
+        error.add_note(f"in item {index}")
 
 
 def trace_headers() -> dict[str, str]:

@@ -17,6 +17,8 @@ from zlib import crc32
 Execute = Callable[[str, tuple[object, ...]], Any]
 
 _KEY_BUCKETS, _INBOX_BUCKETS = 16384, 4096
+# In UTF-8 and base64, this stays below max_allowed_packet, which is 16 MiB on MariaDB by default.
+_INSERT_CHARACTERS = 1 << 20
 _DUPLICATE, _DEADLOCK, _NO_SAVEPOINT, _MARIADB_CHECK_FAILED = 1062, 1213, 1305, 4025
 _NO_SUCH_SESSION = 1094
 NO_SUCH_TABLE = 1146
@@ -52,8 +54,43 @@ def text_value(text: str) -> str:
 
 
 def enqueue(rows: list[dict[str, Any]], execute: Execute) -> None:
-    if not rows:
+    inserts = _split(rows)
+    with all_or_none(len(inserts), execute):
+        for some in inserts:
+            _insert_messages(some, execute)
+
+
+def _split(rows: list[dict[str, Any]]) -> list[list[dict[str, Any]]]:
+    inserts: list[list[dict[str, Any]]] = []
+    room = 0
+    for row in rows:
+        size = sum(len(text) for text in row.values() if text)
+        if size > room:
+            inserts.append([])
+            room = _INSERT_CHARACTERS
+        inserts[-1].append(row)
+        room -= size
+    return inserts
+
+
+@contextmanager
+def all_or_none(statement_count: int, execute: Execute) -> Iterator[None]:
+    """On MySQL and SQLite, an error undoes only its own statement, and the caller could commit the earlier ones."""
+    if statement_count <= 1:
+        yield
         return
+    execute("SAVEPOINT postrider_enqueue", ())
+    try:
+        yield
+    except BaseException:
+        with suppress(Exception):  # the transaction is gone, and the first error says why
+            execute("ROLLBACK TO postrider_enqueue", ())
+            execute("RELEASE SAVEPOINT postrider_enqueue", ())
+        raise
+    execute("RELEASE SAVEPOINT postrider_enqueue", ())
+
+
+def _insert_messages(rows: list[dict[str, Any]], execute: Execute) -> None:
     rest = ", FROM_BASE64(%s)" * 6 + ", %s, %s)"
     sql = f"""INSERT INTO postrider_outbox
         (id, topic, message_key, type, content_type, headers, payload, not_before, expires)

@@ -14,7 +14,7 @@ from hashlib import sha256
 from typing import Any
 from uuid import UUID
 
-from ._mysql import Execute
+from ._mysql import Execute, all_or_none
 
 MIN_VERSION = (3, 37)  # the first with STRICT tables
 ENDED = "SQLite has ended this transaction, as after a full disk or executescript(): roll back, and repeat all of it"
@@ -58,11 +58,12 @@ def lock(execute: Execute) -> None:
 def enqueue(rows: list[dict[str, Any]], execute: Execute) -> None:
     lock(execute)
     shards = _shards(execute)
-    for row in rows:
-        insert = f"""INSERT INTO postrider_log_{_shard_of(row["key"], shards)}
-            (topic, key, type, id, content_type, headers, payload, expires, not_before)
-            VALUES (%s, %s, %s, %s, %s, %s, %s, %s, %s)"""
-        execute(insert, (*_name(row), *_content(row), _microseconds(row["not_before"])))
+    with all_or_none(len(rows), execute):
+        for row in rows:
+            insert = f"""INSERT INTO postrider_log_{_shard_of(row["key"], shards)}
+                (topic, key, type, id, content_type, headers, payload, expires, not_before)
+                VALUES (%s, %s, %s, %s, %s, %s, %s, %s, %s)"""
+            execute(insert, (*_name(row), *_content(row), _microseconds(row["not_before"])))
 
 
 def _shards(execute: Execute) -> int:

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any, overload
 from uuid import UUID
 
-from . import _django_settings, _limits, _missing_tables, _mysql, _sql, _timers
+from . import _django_settings, _missing_tables, _mysql, _sql, _timers
 from ._django_tables import shards_for_new_tables
 from ._driver_choice import driver_of
 from ._driver_django import Django
@@ -81,8 +81,8 @@ def cancel(tx: Tx, /, topic: str, key: TimerKey, type: str = "", *, schema: str 
 def _write(tx: Tx, statement: _sql.Statement) -> Any:
     with _missing_tables.explained(statement.schema):
         driver = _open(tx)
-        if statement.large_row and driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
-            _limits.refuse_large(statement.large_row)
+        if statement.large_payload and driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
+            raise statement.large_payload
         return driver.run(statement)
 
 

@@ -33,7 +33,7 @@ class Timer(NamedTuple):
 
 def schedule(message: Message, latest: datetime | None, schema: str, encoder: Encoder) -> tuple[Statement, UUID]:
     """Return the statement and the message's id."""
-    row = encode_row(message, trace_headers(), encoder)
+    row, id = encode_row(message, trace_headers(), encoder)
     _check_key(row["key"])
     if row["not_before"] is None:
         raise ValueError("not_before is not set: give the time at which the timer is due")
@@ -47,12 +47,12 @@ def schedule(message: Message, latest: datetime | None, schema: str, encoder: En
         partial(_mysql_timers.schedule, row),
         partial(_sqlite.schedule, row),
         only_row=row,
-        call=f"SELECT {{schema}}.schedule_bytes({PLACEHOLDERS}, %s::text::timestamptz)::text",
+        call=f"SELECT {{schema}}.schedule_bytes({PLACEHOLDERS}, %s::timestamptz)::text",
         change=Change("schedule", message.topic),
         needs_data=True,
-        large_row=_limits.first_large([row]),
+        large_payload=_limits.refusal_if_large([row]),
     )
-    return statement, UUID(row["id"])
+    return statement, id
 
 
 def cancel(topic: str, key: TimerKey, type: str, schema: str) -> Statement:
@@ -104,4 +104,5 @@ def parse_scheduled(result: str) -> list[Timer]:
 
 def enqueue_fired(timer: Received, schema: str) -> Statement:
     """Enqueue a timer's message as a relay does: with its own id and trace, and without a delay."""
-    return enqueue_rows([encode_row(replace(timer, not_before=None), {}, None)], schema)
+    row, _ = encode_row(replace(timer, not_before=None), {}, None)
+    return enqueue_rows([row], schema)

@@ -1,9 +1,9 @@
 """A topic whose payloads have a type."""
 
 import builtins
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import Any, TypedDict, Unpack
+from typing import Any, TypedDict, Unpack, cast
 from uuid import UUID
 
 from . import _sync, aio
@@ -11,7 +11,7 @@ from ._codec import Codec
 from ._drivers import AsyncTx, Tx
 from ._event import Event, describe
 from ._handler import BatchOptions, Handler, HandlerOptions, Kind, decorator
-from ._message import Key, Message, Received, TimerKey, check_text
+from ._message import Key, Message, Received, TimerKey, check_text, name_item
 
 type _Result = Awaitable[object] | None
 type _GiveUp[T] = Callable[[Any, Received[T]], _Result]
@@ -24,6 +24,9 @@ class Fields(TypedDict, total=False):
     not_before: datetime | None
     expires: datetime | None
     id: UUID | str | None
+
+
+type _Item[T] = tuple[Key, T] | tuple[Key, T, Fields]
 
 
 class TimerFields(TypedDict, total=False):
@@ -79,6 +82,18 @@ class Topic[T]:
         """Like `enqueue`, for an async connection."""
         return await aio.enqueue(tx, self._message(key, data, fields), schema=self._event.schema or "postrider")
 
+    def enqueue_many(self, tx: Tx, items: Iterable[_Item[T]]) -> list[UUID]:
+        """Write all of the messages in their order, or none, and return their ids. This is much faster than a loop.
+
+        An item is (key, data), or (key, data, fields) with a dict of the keywords of `enqueue`. The errors are those
+        of `enqueue`, and name the index of the bad item. All items are checked before the first is written.
+        """
+        return _sync.enqueue(tx, self._messages(items), schema=self._event.schema)
+
+    async def aenqueue_many(self, tx: AsyncTx, items: Iterable[_Item[T]]) -> list[UUID]:
+        """Like `enqueue_many`, for an async connection."""
+        return await aio.enqueue(tx, self._messages(items), schema=self._event.schema or "postrider")
+
     def schedule(
         self,
         tx: Tx,
@@ -121,6 +136,21 @@ class Topic[T]:
     async def acancel(self, tx: AsyncTx, key: TimerKey) -> bool:
         """Like `cancel`, for an async connection."""
         return await aio.cancel(tx, self.name, key, self.type, schema=self._event.schema or "postrider")
+
+    def _messages(self, items: Iterable[_Item[T]]) -> Iterator[Message]:
+        for index, item in enumerate(items):
+            try:
+                match item:
+                    case (key, data):
+                        message = self._message(key, data, {})
+                    case (key, data, {} as fields):
+                        message = self._message(key, data, cast(Fields, fields))
+                    case _:
+                        raise TypeError(f"{self._event}: an item is (key, data), or (key, data, a dict of fields)")
+            except (TypeError, ValueError) as error:
+                name_item(error, index)
+                raise
+            yield message
 
     def _message(self, key: Key, data: T, fields: Fields, *other_keywords: str) -> Message:
         if unknown := sorted(fields.keys() - Fields.__optional_keys__):

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, overload
 from uuid import UUID
 
-from . import _limits, _missing_tables, _mysql, _sql, _timers
+from . import _missing_tables, _mysql, _sql, _timers
 from ._driver_choice import driver_of
 from ._drivers import AsyncTx, Driver
 from ._handler import call_async, for_consumer
@@ -79,8 +79,8 @@ async def cancel(tx: AsyncTx, /, topic: str, key: TimerKey, type: str = "", *, s
 async def _write(tx: AsyncTx, statement: _sql.Statement) -> Any:
     with _missing_tables.explained(statement.schema):
         driver = await _open(tx)
-        if statement.large_row and await driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
-            _limits.refuse_large(statement.large_row)
+        if statement.large_payload and await driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
+            raise statement.large_payload
         return await driver.run(statement)
 
 

@@ -45,12 +45,17 @@ def payloads(tx: psycopg.Connection, pool: psycopg_pool.ConnectionPool, message:
     parcels.enqueue(tx, 1, Order(1))  # type: ignore[arg-type]
     refunds.enqueue(tx, 1, {"cents": "1"})  # type: ignore[typeddict-item]
     orders.enqueue(tx, 1, Order(1), expires=5)  # type: ignore[arg-type]
+    assert_type(orders.enqueue_many(tx, [(1, Order(1)), ("a", Order(2), {"headers": {"a": "b"}})]), list[UUID])
+    orders.enqueue_many(tx, ((n, Order(n)) for n in range(3)))
+    orders.enqueue_many(tx, [(1, Parcel(grams=1))])  # type: ignore[list-item]
+    orders.enqueue_many(tx, [(1, Order(1), {"expires": 5})])  # type: ignore[typeddict-item]
     orders.enqueue(pool, 1, Order(1))  # type: ignore[arg-type]
 
 
 async def async_payloads(tx: asyncpg.Connection, sync: psycopg.Connection) -> None:
     assert_type(await orders.aenqueue(tx, 1, Order(1)), UUID)
     await orders.aenqueue(tx, 1, {"id": 1})  # type: ignore[arg-type]
+    assert_type(await orders.aenqueue_many(tx, [(1, Order(1))]), list[UUID])
     await orders.aenqueue(sync, 1, Order(1))  # type: ignore[arg-type]
     orders.enqueue(tx, 1, Order(1))  # type: ignore[arg-type]
 
