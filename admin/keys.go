@@ -8,8 +8,9 @@ import (
 // KeyReader lists the blocked keys.
 type KeyReader interface {
 	// BlockedKeys returns the keys that have blocked messages. The key that was blocked first
-	// comes first. Of each Head, only the Ref is set.
-	BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error)
+	// comes first. Of each Head, only the Ref is set. route and keys limit the result, unless they
+	// are empty. keys has no duplicates.
+	BlockedKeys(ctx context.Context, route string, keys []string, limit int) (BlockedKeys, error)
 }
 
 // KeyQuery asks for blocked keys. The zero value asks for the first ones of all routes.
@@ -48,8 +49,11 @@ func (a *Admin) BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error
 	if _, _, err := a.routes(ctx, q.Route); err != nil {
 		return BlockedKeys{}, err
 	}
-	q.Limit = pageSize(q.Limit)
-	all, err := a.store.BlockedKeys(ctx, q)
+	var keys []string
+	if q.Key != "" {
+		keys = []string{q.Key}
+	}
+	all, err := a.store.BlockedKeys(ctx, q.Route, keys, pageSize(q.Limit))
 	for i := 0; i < len(all.Keys) && err == nil; i++ {
 		k := &all.Keys[i]
 		writable(&k.Since)

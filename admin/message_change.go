@@ -29,7 +29,7 @@ type messageChange struct {
 }
 
 func (a messageSource) begin(run *actionRun) change {
-	c := &messageChange{actionRun: run, admin: a.Admin, freed: newFreedKeys(), revoked: revocations{}}
+	c := &messageChange{actionRun: run, admin: a.Admin, freed: freedKeys{}, revoked: revocations{}}
 	if r := run.request; r.Action == Discard && r.Filter.Route == "" && len(run.layout.Routes) > 1 {
 		c.cancelled = discarded{}
 	}
@@ -246,16 +246,8 @@ func (all revocations) await(ctx context.Context, store Store) error {
 	return nil
 }
 
-// listKeysFrom is the number of messages from which one list of a route's blocked keys is cheaper than a
-// query for each message.
-const listKeysFrom = 100
-
 // freedKeys counts the blocked messages that one release or discard lets go.
-type freedKeys struct {
-	keys map[routeKey]*freedKey
-	// complete has the routes whose blocked keys were listed. It is true if the list had all of them.
-	complete map[string]bool
-}
+type freedKeys map[routeKey]*freedKey
 
 type routeKey struct{ route, key string }
 
@@ -266,50 +258,35 @@ type freedKey struct {
 	free    bool  // the action has released or discarded the head
 }
 
-func newFreedKeys() freedKeys {
-	return freedKeys{keys: map[routeKey]*freedKey{}, complete: map[string]bool{}}
-}
-
 // read looks up the keys of an operation's messages. It must precede the change, after which a relay
 // sends the blocked messages.
 func (f freedKeys) read(ctx context.Context, reader KeyReader, op Operation, touched []Touched) error {
 	if (op.Action != Release && op.Action != Discard) || op.Route == "" {
 		return nil
 	}
+	var keys []string
 	for i := range touched {
-		m := &touched[i]
-		if m.Left != "" || !mayBlock(&m.Item) || f.keys[routeKey{op.Route, m.Key}] != nil {
-			continue
-		}
-		var err error
-		if _, listed := f.complete[op.Route]; !listed && len(op.Seqs) >= listKeysFrom {
-			f.complete[op.Route], err = f.load(ctx, reader, KeyQuery{Route: op.Route, Limit: MaxLimit})
-		}
-		if err == nil && !f.complete[op.Route] {
-			_, err = f.load(ctx, reader, KeyQuery{Route: op.Route, Key: m.Key, Limit: 1})
-		}
-		if err != nil {
-			return err
+		if m := &touched[i]; m.Left == "" && mayBlock(&m.Item) && f[routeKey{op.Route, m.Key}] == nil {
+			keys = append(keys, m.Key)
 		}
 	}
-	return nil
-}
-
-// load adds the keys that are not known yet. It reports whether the answer had all keys that match.
-func (f freedKeys) load(ctx context.Context, reader KeyReader, q KeyQuery) (complete bool, err error) {
-	found, err := reader.BlockedKeys(ctx, q)
+	if len(keys) == 0 {
+		return nil
+	}
+	slices.Sort(keys)
+	found, err := reader.BlockedKeys(ctx, op.Route, slices.Compact(keys), MaxLimit)
 	for _, k := range found.Keys {
 		at := routeKey{k.Route, k.Key}
-		if f.keys[at] == nil && k.Head != nil {
-			f.keys[at] = &freedKey{head: k.Head.Place, waiting: k.Waiting}
+		if f[at] == nil && k.Head != nil {
+			f[at] = &freedKey{head: k.Head.Place, waiting: k.Waiting}
 		}
 	}
-	return found.Total == int64(len(found.Keys)), err
+	return err
 }
 
 // add notes a changed message, and returns by how much it changes the number of freed messages.
 func (f freedKeys) add(m *Item) int64 {
-	k := f.keys[routeKey{m.Route, m.Key}]
+	k := f[routeKey{m.Route, m.Key}]
 	switch {
 	case k == nil:
 	case m.Place == k.head:

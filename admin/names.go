@@ -192,13 +192,12 @@ func (s *namedStore) Contents(ctx context.Context, items []Item, most int, each 
 	return s.Store.Contents(ctx, items, most, each)
 }
 
-func (s *namedStore) BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error) {
+func (s *namedStore) BlockedKeys(ctx context.Context, route string, keys []string, limit int) (BlockedKeys, error) {
 	names, err := s.names(ctx)
 	if err != nil {
 		return BlockedKeys{}, err
 	}
-	q.Route = names.Stored(q.Route)
-	all, err := s.Store.BlockedKeys(ctx, q)
+	all, err := s.Store.BlockedKeys(ctx, names.Stored(route), keys, limit)
 	for i := range all.Keys {
 		k := &all.Keys[i]
 		k.Route = names.Current(k.Route)

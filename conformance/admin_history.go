@@ -1,9 +1,11 @@
 package conformance
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +19,7 @@ func AdminHistory[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, []storeTest[Tx]{
 		{name: "failures by cause", run: testCauses[Tx]},
 		{name: "blocked keys", run: testBlockedKeys[Tx]},
+		{name: "a release looks its keys up together", run: testReleaseLookups[Tx]},
 		{name: "attempts", run: testAttempts[Tx]},
 		{name: "the messages of an action that is stopped", run: testChanged[Tx]},
 	})
@@ -93,6 +96,43 @@ func testBlockedKeys[Tx any](r *storeRig[Tx]) {
 	check(admin.KeyQuery{Route: "other"}, "0")
 	r.acts(admin.Request{Action: admin.Release, Filter: admin.Filter{Key: new("z")}}, "z1")
 	check(admin.KeyQuery{Key: "z"}, "1; z: 2")
+}
+
+// keyLookups counts the queries for blocked keys, and the keys in their answers.
+type keyLookups struct {
+	admin.Store
+	queries, keys int
+}
+
+func (l *keyLookups) BlockedKeys(ctx context.Context, route string, keys []string, limit int) (admin.BlockedKeys, error) {
+	found, err := l.Store.BlockedKeys(ctx, route, keys, limit)
+	l.queries++
+	l.keys += len(found.Keys)
+	return found, err
+}
+
+func testReleaseLookups[Tx any](r *storeRig[Tx]) {
+	released := []string{"a", "A", "a ", "1", `"\`, "<ü😀>", "null", strings.Repeat("k", 1023) + "1"}
+	var all []outbox.Message
+	for _, key := range released {
+		all = append(all, messages(key, "released", "next")...)
+	}
+	for _, key := range []string{"b", "01", strings.Repeat("k", 1023) + "2"} {
+		all = append(all, messages(key, "kept", "next")...)
+	}
+	r.enqueue(all...)
+	lease := r.acquire(hold(true))
+	var outcomes []relay.Outcome
+	for pair := range slices.Chunk(r.take(lease, len(all)), 2) {
+		outcomes = append(outcomes, failed(pair[0]), blocked(pair[1])[0])
+	}
+	r.settle(lease, outcomes...)
+	lookups := &keyLookups{Store: r.h.Admin}
+	result, err := admin.New(lookups).Act(r.ctx, admin.Request{Action: admin.Release, Filter: admin.Filter{Type: "released"}, By: "anna@laptop"})
+	r.ok("release", err)
+	if want := len(released); result.Behind != int64(want) || lookups.queries != 1 || lookups.keys != want {
+		r.tb.Errorf("freed %d messages, and read %d keys in %d queries; want %d of each in one query", result.Behind, lookups.keys, lookups.queries, want)
+	}
 }
 
 func testAttempts[Tx any](r *storeRig[Tx]) {

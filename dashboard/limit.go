@@ -79,8 +79,8 @@ func (s limitedStore) Audit(ctx context.Context, before int64, limit int) ([]adm
 	return inTurn(ctx, s, func() ([]admin.Entry, error) { return s.store.Audit(ctx, before, limit) })
 }
 
-func (s limitedStore) BlockedKeys(ctx context.Context, q admin.KeyQuery) (admin.BlockedKeys, error) {
-	return inTurn(ctx, s, func() (admin.BlockedKeys, error) { return s.store.BlockedKeys(ctx, q) })
+func (s limitedStore) BlockedKeys(ctx context.Context, route string, keys []string, limit int) (admin.BlockedKeys, error) {
+	return inTurn(ctx, s, func() (admin.BlockedKeys, error) { return s.store.BlockedKeys(ctx, route, keys, limit) })
 }
 
 func (s limitedStore) History(ctx context.Context, at admin.Place, id uuid.UUID) (admin.History, error) {

@@ -10,17 +10,17 @@ import (
 )
 
 // BlockedKeys returns the keys that have blocked messages. It implements admin.KeyReader.
-func (a *Admin) BlockedKeys(_ context.Context, q admin.KeyQuery) (admin.BlockedKeys, error) {
+func (a *Admin) BlockedKeys(_ context.Context, route string, only []string, limit int) (admin.BlockedKeys, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
 	keys, firsts := []admin.BlockedKey{}, map[[2]string]int64{}
 	for at, c := range a.store.cursors {
-		if q.Route != "" && q.Route != at.route {
+		if route != "" && route != at.route {
 			continue
 		}
 		heads := c.heads()
 		for key, l := range c.keys {
-			if len(l.blocked) == 0 || q.Key != "" && q.Key != key {
+			if len(l.blocked) == 0 || len(only) > 0 && !slices.Contains(only, key) {
 				continue
 			}
 			k := admin.BlockedKey{Route: at.route, Key: key, Waiting: int64(len(l.blocked)), Since: l.blocked[0].message.CreatedAt}
@@ -34,7 +34,7 @@ func (a *Admin) BlockedKeys(_ context.Context, q admin.KeyQuery) (admin.BlockedK
 		return cmp.Or(x.Since.Compare(y.Since), cmp.Compare(x.Route, y.Route),
 			cmp.Compare(firsts[[2]string{x.Route, x.Key}], firsts[[2]string{y.Route, y.Key}]), cmp.Compare(x.Key, y.Key))
 	})
-	return admin.BlockedKeys{Keys: keys[:min(len(keys), q.Limit)], Total: int64(len(keys))}, nil
+	return admin.BlockedKeys{Keys: keys[:min(len(keys), limit)], Total: int64(len(keys))}, nil
 }
 
 // countHeld adds the keys that failed messages block, and the messages behind them, each up to upTo.

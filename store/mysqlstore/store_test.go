@@ -107,7 +107,8 @@ func TestLeasesDoNotDeadlockEachOther(t *testing.T) {
 func TestWorkDoesNotGrowWithParkedMessages(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		server := mysqltest.Server(t, f, "--sql-mode=ANSI,NO_BACKSLASH_ESCAPES", "--transaction-isolation=SERIALIZABLE",
-			"--character-set-server=latin1", "--default-time-zone=-08:00")
+			"--character-set-server=latin1", "--default-time-zone=-08:00",
+			"--optimizer-switch=index_condition_pushdown=off") // the counters miss the rows that an index filters out
 		r := newLeaseRig(t, server.Database(t))
 		const parked = 5000
 		lease := r.acquire("route")
@@ -138,6 +139,13 @@ func TestWorkDoesNotGrowWithParkedMessages(t *testing.T) {
 		}
 		cheap("status", func() error {
 			_, err := r.store.Admin().Status(t.Context(), admin.StatusOptions{RoutesOnly: true})
+			return err
+		})
+		cheap("blocked keys", func() error {
+			r.exec(`INSERT INTO postrider_parked (route, shard, seq, "key", state, closes, attempts, error, changed_at)
+				VALUES ('route', 0, 1000000, 'quiet', 'blocked', 1, 0, '', 0)`)
+			defer r.exec(`DELETE FROM postrider_parked WHERE route = 'route' AND shard = 0 AND seq = 1000000`)
+			_, err := r.store.Admin().BlockedKeys(t.Context(), "route", []string{"quiet", "absent"}, 10)
 			return err
 		})
 		cheap("list", func() error {

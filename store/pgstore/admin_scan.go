@@ -322,25 +322,25 @@ func (a *Admin) scanStates(ctx context.Context, tx pgx.Tx, s admin.Scan, from, t
 }
 
 // blockedKeyListSQL counts in the index parked_blocked. It reads rows only for the keys that it
-// returns. %s is the condition for the key $2.
+// returns. %s is the comparison with each of the keys $2.
 const blockedKeyListSQL = `SELECT k.total, k.route, k.shard, k.key, k.waiting,
 		(SELECT created_at FROM {s}.parked WHERE route = k.route AND shard = k.shard AND key = k.key AND state = 'blocked' ORDER BY arrival LIMIT 1),
 		coalesce((SELECT seq FROM {s}.parked WHERE route = k.route AND shard = k.shard AND key = k.key AND closes AND state <> 'blocked'
 			AND (due_at IS NULL OR due_at > 'epoch' OR state NOT IN ('failed', 'discarded')) ORDER BY arrival LIMIT 1), 0)
-	FROM (SELECT c.route, c.shard, b.*, count(*) OVER () AS total FROM {s}.cursor AS c CROSS JOIN LATERAL (
+	FROM (SELECT c.route, c.shard, b.*, count(*) OVER () AS total FROM {s}.cursor AS c CROSS JOIN unnest($2::text[]) AS given (key) CROSS JOIN LATERAL (
 			SELECT key, count(*) AS waiting, min(arrival) AS arrival FROM {s}.parked
-			WHERE route = c.route AND shard = c.shard AND state = 'blocked' AND key %s $2 GROUP BY key) AS b
+			WHERE route = c.route AND shard = c.shard AND state = 'blocked' AND key %s given.key GROUP BY key) AS b
 		WHERE $1::text IN ('', c.route) ORDER BY b.arrival LIMIT $3) AS k
 	ORDER BY k.arrival`
 
 // BlockedKeys returns the keys that have blocked messages. It implements admin.KeyReader.
-func (a *Admin) BlockedKeys(ctx context.Context, q admin.KeyQuery) (all admin.BlockedKeys, err error) {
+func (a *Admin) BlockedKeys(ctx context.Context, route string, keys []string, limit int) (all admin.BlockedKeys, err error) {
 	compare := "="
-	if q.Key == "" {
-		compare = "<>"
+	if len(keys) == 0 {
+		compare, keys = "<>", []string{""}
 	}
 	err = a.read(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, a.schema.sql(fmt.Sprintf(blockedKeyListSQL, compare)), q.Route, q.Key, q.Limit)
+		rows, err := tx.Query(ctx, a.schema.sql(fmt.Sprintf(blockedKeyListSQL, compare)), route, keys, limit)
 		if err != nil {
 			return err
 		}

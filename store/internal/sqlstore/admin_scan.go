@@ -198,28 +198,35 @@ func filterFunc(f admin.Filter) (func(*admin.Item) bool, error) {
 }
 
 const (
+	// closingRowsSQL is for a subquery that finds the {closing} rows of an outer row's key. MySQL cannot combine a list of
+	// states with an outer column in an index, and would read the whole shard for each key. So it joins the states.
+	closingRowsSQL = `{sqlite}postrider_parked INDEXED BY postrider_parked_closing{mysql}(SELECT _binary'pending' AS name
+		UNION ALL SELECT _binary'retrying' UNION ALL SELECT _binary'failed' UNION ALL SELECT _binary'discarded') AS states
+		STRAIGHT_JOIN postrider_parked {index by_key} ON state = states.name{end}`
+
 	// blockedKeyListSQL counts in an index. It reads rows only for the keys that it returns. %s is
-	// the condition for the key ?2.
+	// the comparison with each of the keys ?2.
 	blockedKeyListSQL = `SELECT total, route, shard, key, waiting, (SELECT seq FROM postrider_parked WHERE arrival = k.first),
-		coalesce((SELECT seq FROM postrider_parked {sqlite}INDEXED BY postrider_parked_closing{mysql}{index by_key}{end} WHERE route = k.route AND shard = k.shard AND key = k.key AND {closing}
+		coalesce((SELECT seq FROM ` + closingRowsSQL + ` WHERE route = k.route AND shard = k.shard AND key = k.key AND {closing}
 			AND (due IS NULL OR due > 0 OR state NOT IN ('failed', 'discarded')) ORDER BY arrival LIMIT 1), 0)
-	FROM (SELECT route, shard, key, count(*) AS waiting, min(arrival) AS first, count(*) OVER () AS total FROM postrider_parked {sqlite}INDEXED BY postrider_parked_blocked{mysql}{index by_key}{end}
-		WHERE route IN (SELECT route FROM postrider_cursor WHERE ?1 IN ('', route)) AND shard IN (SELECT shard FROM postrider_cursor) AND {blocked} AND key %s ?2
-		GROUP BY route, shard, key ORDER BY first LIMIT ?3) AS k
+	FROM (SELECT p.route, p.shard, p.key, count(*) AS waiting, min(arrival) AS first, count(*) OVER () AS total
+		FROM {keys ?2} AS j {then} postrider_cursor AS c {then} postrider_parked AS p {sqlite}INDEXED BY postrider_parked_blocked{mysql}{index by_key}{end}
+		WHERE ?1 IN ('', c.route) AND p.route = c.route AND p.shard = c.shard AND {blocked} AND p.key %s j.value
+		GROUP BY p.route, p.shard, p.key ORDER BY first LIMIT ?3) AS k
 	ORDER BY first`
 
-	enqueuedAtSQL = `SELECT (SELECT created_at FROM {log} WHERE seq = ?)`
+	enqueuedAtSQL = `SELECT seq, created_at FROM {log} WHERE seq {in ?1}`
 )
 
 // BlockedKeys returns the keys that have blocked messages. It implements admin.KeyReader.
-func (a *Admin) BlockedKeys(ctx context.Context, q admin.KeyQuery) (admin.BlockedKeys, error) {
+func (a *Admin) BlockedKeys(ctx context.Context, route string, keys []string, limit int) (admin.BlockedKeys, error) {
 	all, compare := admin.BlockedKeys{Keys: []admin.BlockedKey{}}, "="
-	if q.Key == "" {
-		compare = "<>"
+	if len(keys) == 0 {
+		compare, keys = "<>", []string{""}
 	}
 	err := a.read(ctx, func(tx *transaction) error {
 		var firsts []admin.Place
-		err := sqltx.EachRow(ctx, tx, fmt.Sprintf(blockedKeyListSQL, compare), []any{q.Route, q.Key, q.Limit}, func(scan func(...any) error) error {
+		err := sqltx.EachRow(ctx, tx, fmt.Sprintf(blockedKeyListSQL, compare), []any{route, jsonList(keys), limit}, func(scan func(...any) error) error {
 			var k admin.BlockedKey
 			var head admin.Place
 			var first int64
@@ -232,10 +239,12 @@ func (a *Admin) BlockedKeys(ctx context.Context, q admin.KeyQuery) (admin.Blocke
 			all.Keys, firsts = append(all.Keys, k), append(firsts, admin.Place{Shard: head.Shard, Seq: first})
 			return nil
 		})
-		for i := 0; i < len(firsts) && err == nil; i++ {
-			var since sql.NullInt64
-			err = tx.QueryRowContext(ctx, logSQL(enqueuedAtSQL, firsts[i].Shard), firsts[i].Seq).Scan(&since)
-			all.Keys[i].Since = fromMicros(since)
+		if err != nil {
+			return err
+		}
+		times, err := enqueueTimes(ctx, tx, firsts)
+		for i, first := range firsts {
+			all.Keys[i].Since = times[first]
 		}
 		return err
 	})
@@ -243,4 +252,25 @@ func (a *Admin) BlockedKeys(ctx context.Context, q admin.KeyQuery) (admin.Blocke
 		return admin.BlockedKeys{}, a.db.errorf("list the blocked keys: %w", err)
 	}
 	return all, nil
+}
+
+// enqueueTimes returns when the messages were enqueued, as far as the message tables have them.
+func enqueueTimes(ctx context.Context, tx *transaction, places []admin.Place) (map[admin.Place]time.Time, error) {
+	byShard, times := map[int]numbers{}, map[admin.Place]time.Time{}
+	for _, place := range places {
+		byShard[place.Shard] = append(byShard[place.Shard], place.Seq)
+	}
+	for shard, seqs := range byShard {
+		err := sqltx.EachRow(ctx, tx, logSQL(enqueuedAtSQL, shard), []any{seqs}, func(scan func(...any) error) error {
+			var seq int64
+			var at sql.NullInt64
+			err := scan(&seq, &at)
+			times[admin.Place{Shard: shard, Seq: seq}] = fromMicros(at)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return times, nil
 }
