@@ -50,14 +50,16 @@ export async function checkMany(tx, count, read = enqueued) {
     const message = new RegExp(`^postrider: item ${count}: .*${says}`);
     await assert.rejects(orders.enqueueMany(tx, [...items, { ...items[0], ...wrong }, items[0]]), { name: 'TypeError', message });
   }
-  assert.deepEqual([await orders.enqueueMany(tx, []), await read(tx)], [[], []]);
+  assert.deepEqual([await orders.enqueueMany(tx, []), (await read(tx)).length], [[], 0]);
 
   const ids = await orders.enqueueMany(tx, items.values());
   const want = items.map(({ data, id, ...fields }, n) =>
     ({ id: id ?? ids[n], topic: 'never', type: '', headers: {}, payload: Buffer.from(JSON.stringify(data)), contentType: 'application/json', ...fields }));
-  const byKey = (messages) => Map.groupBy(messages, (m) => m.key);
-  assert.deepEqual(byKey(await read(tx)), byKey(want));
-  assert.deepEqual([ids, new Set(ids).size], [want.map((m) => m.id), count]);
+  const byKey = (messages) => [...Map.groupBy(messages, (m) => m.key)].sort(([a], [b]) => (a < b ? -1 : 1)).flatMap(([, ofKey]) => ofKey);
+  const got = byKey(await read(tx));
+  assert.deepEqual([got.length, new Set(ids).size], [count, count]);
+  // One by one, because the diff of two long lists would exhaust the memory.
+  for (const [n, message] of byKey(want).entries()) assert.deepEqual([got[n], ids[n]], [message, want[n].id]);
 }
 
 /** Runs the binary, and returns its output. */
