@@ -25,6 +25,7 @@ type sequencer struct {
 	limit   atomic.Int64            // the most messages in the next batch; 0 means usualBatch
 	trusted atomic.Pointer[[]int64] // the latest counters that gave no reason for doubt
 	busy    atomic.Bool             // the last pass has moved several messages, so more are likely
+	passes  atomic.Int64            // how many are running
 	rest    atomic.Int64            // see takeRest
 	window  atomic.Pointer[window]  // nil while reading the whole table is cheap
 }
@@ -47,6 +48,8 @@ const (
 // pass numbers at most one batch. It returns each shard's last committed number, and how many
 // messages it has moved. It moves none while another sequencer is at work.
 func (n *sequencer) pass(ctx context.Context) (last []int64, moved int, err error) {
+	n.passes.Add(1)
+	defer n.passes.Add(-1)
 	var seen shardCounters
 	waiting := n.busy.Swap(false)
 	if !waiting {
@@ -93,20 +96,52 @@ func (n *sequencer) peek(ctx context.Context) (seen shardCounters, waiting bool,
 
 // catchUp returns when every message that was committed before the call has a number.
 func (n *sequencer) catchUp(ctx context.Context) error {
-	newest, err := n.newestArrival(ctx)
-	for oldest := newest; err == nil && oldest <= newest; oldest, err = n.oldestArrival(ctx) {
-		_, moved, err := n.pass(ctx)
-		if err != nil {
+	all := numbering{sequencer: n}
+	for {
+		if done, err := all.step(ctx); done || err != nil {
 			return err
 		}
-		if moved == 0 {
-			time.Sleep(catchUpPause)
+	}
+}
+
+// numbering follows the messages that were committed before its first step, until all have numbers.
+type numbering struct {
+	*sequencer
+	newest sql.NullInt64 // none of them has a higher arrival
+}
+
+// step implements sqlstore.Numbering.
+func (n *numbering) step(ctx context.Context) (done bool, err error) {
+	if !n.newest.Valid {
+		n.newest.Int64, err = n.newestArrival(ctx)
+		if err != nil {
+			return noneWaits(err)
+		}
+		n.newest.Valid = true
+	}
+	// A second pass would list a batch in vain, and make the next batch small.
+	moved := 0
+	if n.passes.Load() == 0 {
+		if _, moved, err = n.pass(ctx); err != nil {
+			return false, err
 		}
 	}
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return fmt.Errorf("look for messages without a sequence number: %w", err)
+	if moved == 0 {
+		time.Sleep(catchUpPause)
 	}
-	return nil
+	oldest, err := n.oldestArrival(ctx)
+	if err != nil {
+		return noneWaits(err)
+	}
+	return oldest > n.newest.Int64, nil
+}
+
+// noneWaits interprets an error of newestArrival or oldestArrival.
+func noneWaits(err error) (bool, error) {
+	if errors.Is(err, sql.ErrNoRows) {
+		return true, nil
+	}
+	return false, fmt.Errorf("look for messages without a sequence number: %w", err)
 }
 
 // oldestArrival returns sql.ErrNoRows if no message waits.

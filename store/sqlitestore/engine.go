@@ -31,7 +31,11 @@ func (database) TooNew(err error) bool { return errors.Is(err, ErrNewer) }
 // A message gets its number when it is enqueued.
 
 func (database) Number(context.Context) error { return nil }
-func (database) Stalled() error               { return nil }
+
+func (database) NewNumbering() sqlstore.Numbering {
+	return func(context.Context) (bool, error) { return true, nil }
+}
+func (database) Stalled() error { return nil }
 
 // SQLite has no privileges, and no time limit for statements.
 

@@ -40,9 +40,8 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 	if max <= 0 {
 		return nil, l.store.dialect.errorf("cannot receive %d messages: ask for one or more", max)
 	}
-	if contract.IsSingleRun(ctx) {
-		l.queue.StopAt(time.UnixMicro(l.takenAt))
-		if err := l.awaitNumbers(ctx); err != nil {
+	if contract.IsSingleRun(ctx) && !l.runHasBegun {
+		if err := l.beginSingleRun(ctx); err != nil {
 			return nil, l.receiveError(ctx, err)
 		}
 	}
@@ -296,15 +295,13 @@ func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
 	return contract.NextDue{Any: due.Valid, In: time.Duration(min(max(due.Int64, now)-now, math.MaxInt64/1000)) * time.Microsecond}, nil
 }
 
-// awaitNumbers makes a single run include the messages that had no number when it took the lease.
-func (l *lease) awaitNumbers(ctx context.Context) error {
-	if l.numbered || !l.reads.mysql {
+// beginSingleRun makes the run end with the messages that are due now. On MySQL, some may have no number yet.
+func (l *lease) beginSingleRun(ctx context.Context) error {
+	l.runHasBegun = true
+	l.queue.StopAt(time.UnixMicro(l.takenAt))
+	if !l.reads.mysql {
 		return nil
 	}
-	err := l.store.engine.Number(ctx)
-	if err == nil {
-		err = l.reads.QueryRowContext(ctx, logSQL(lastNumberSQL, l.claim.Shard)).Scan(&l.lastNumber)
-	}
-	l.numbered = err == nil
-	return err
+	l.numbering = l.store.engine.NewNumbering()
+	return l.numberMore(ctx)
 }

@@ -19,10 +19,11 @@ type ordering struct {
 	clock         dueorder.Clock
 	queue         *dueorder.Queue
 	parkedChecked bool // the queue knows whether earlier leases may have parked scheduled messages
-	// All messages that were committed before endTime have numbers up to endNumber. endTime is zero
-	// unless a scheduled message waits for them.
-	endTime   time.Time
-	endNumber int64
+	// endTime is zero unless a scheduled message waits for the messages that were committed before it.
+	endTime time.Time
+	// numbering is nil once lastNumber covers those messages, or those of a single run. Until then the lease hands
+	// out what has a number, because a large backlog takes long to number.
+	numbering Numbering
 }
 
 // StoreTime implements relay.Lease.
@@ -75,10 +76,16 @@ func (l *lease) fillQueue(ctx context.Context, limit int, version LogVersion) (m
 	}
 	l.queue.Add(got.deliveries)
 	more = len(got.deliveries) > 0 || got.collectAgain
+	if l.numbering != nil { // the end of the message table is not the end of the messages
+		if !more {
+			err = l.numberMore(ctx)
+		}
+		return true, err
+	}
 	if !more || l.savesRoundTrips(ctx) && l.hasRead(version.Last) {
 		l.emptyLog = version
 	}
-	if !l.endTime.IsZero() && (!more || l.hasReadPast(l.endNumber)) {
+	if !l.endTime.IsZero() && (!more || l.hasReadPast(l.lastNumber)) {
 		l.queue.Complete(l.endTime)
 		l.endTime = time.Time{}
 	}
@@ -91,20 +98,28 @@ func (l *lease) hasReadPast(number int64) bool {
 	return l.pos >= number && l.backlog.Empty()
 }
 
-// findEnd sets endTime and endNumber. On MySQL, committed messages may still need their numbers.
+// findEnd sets endTime, and begins to find the last number of the messages that were committed before it.
 func (l *lease) findEnd(ctx context.Context) error {
 	if contract.IsSingleRun(ctx) {
-		l.endTime, l.endNumber = time.UnixMicro(l.takenAt), l.lastNumber
+		l.endTime = time.UnixMicro(l.takenAt)
 		return nil
 	}
-	now := l.clock.Now()
-	if err := l.store.engine.Number(ctx); err != nil {
+	l.endTime, l.numbering = l.clock.Now(), l.store.engine.NewNumbering()
+	return l.numberMore(ctx)
+}
+
+// numberMore takes one step of the numbering, and updates lastNumber.
+func (l *lease) numberMore(ctx context.Context) error {
+	done, err := l.numbering(ctx)
+	if err != nil {
 		return err
 	}
-	if err := l.reads.QueryRowContext(ctx, logSQL(lastNumberSQL, l.claim.Shard)).Scan(&l.endNumber); err != nil {
+	if err := l.reads.QueryRowContext(ctx, logSQL(lastNumberSQL, l.claim.Shard)).Scan(&l.lastNumber); err != nil {
 		return fmt.Errorf("read the last sequence number of the message table: %w", err)
 	}
-	l.endTime = now
+	if done {
+		l.numbering = nil
+	}
 	return nil
 }
 

@@ -31,6 +31,8 @@ type Database interface {
 // Engine is what a Store needs from its kind of database. It is safe for concurrent use.
 type Engine interface {
 	Database
+	// NewNumbering returns the steps of Number, for a caller that has other work between them.
+	NewNumbering() Numbering
 	// Origin tells the database from all its copies. After a restore or a failover, a copy may have
 	// the token of a lease, but other messages under the same numbers.
 	Origin(ctx context.Context) (int64, error)
@@ -51,6 +53,10 @@ type Engine interface {
 	// The reason quotes no value.
 	Refusal(error) string
 }
+
+// Numbering numbers at most one batch of messages, or waits briefly while somebody else does. It is done when all
+// messages that were committed before its first call are in the message tables. It may be called again after an error.
+type Numbering func(ctx context.Context) (done bool, err error)
 
 // AnyOrigin lets Engine.Write run on every origin.
 const AnyOrigin = -1
