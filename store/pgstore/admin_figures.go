@@ -151,12 +151,14 @@ const (
 		CROSS JOIN LATERAL (SELECT FROM ` + parkedOfStateSQL + ` ORDER BY p.state, p.seq LIMIT 1) AS one`
 
 	// lastErrorSQL returns an error of each state and shard, and a snooze apart from that. It searches the last $1
-	// messages, and then the first ones: after an operator's retry, those are attempted first.
+	// messages, and then the first ones: after an operator's retry, those are attempted first. For a rejection on the
+	// routes $3, it searches $2 messages.
 	lastErrorSQL = `SELECT c.route, s.state, s.snoozed, e.error, e.changed_at
 		FROM {s}.cursor AS c CROSS JOIN unnest(ARRAY['retrying', 'retrying', 'failed', 'pending'], ARRAY[false, true, false, false]) AS s (state, snoozed)
+		CROSS JOIN LATERAL (SELECT CASE WHEN s.state = 'retrying' AND NOT s.snoozed AND c.route = ANY ($3::text[]) THEN $2::bigint ELSE $1::bigint END AS depth) AS d
 		CROSS JOIN LATERAL (SELECT error, changed_at FROM (
-				(SELECT p.* FROM ` + parkedOfStateSQL + ` ORDER BY p.state DESC, p.seq DESC LIMIT $1) UNION ALL
-				(SELECT p.* FROM ` + parkedOfStateSQL + ` ORDER BY p.state, p.seq LIMIT $1)) AS ends
+				(SELECT p.* FROM ` + parkedOfStateSQL + ` ORDER BY p.state DESC, p.seq DESC LIMIT d.depth) UNION ALL
+				(SELECT p.* FROM ` + parkedOfStateSQL + ` ORDER BY p.state, p.seq LIMIT d.depth)) AS ends
 			WHERE ` + hasErrorSQL + ` AND ` + snoozedSQL + ` = s.snoozed LIMIT 1) AS e`
 )
 
@@ -209,6 +211,17 @@ func (r *statusReader) scheduledDue(row pgx.CollectableRow) error {
 		c.Due += due
 	}
 	return nil
+}
+
+// routesHidingErrors returns the routes with a count for which statecount.HidesErrors is true.
+func (r *statusReader) routesHidingErrors() (names []string) {
+	for i := range r.status.Routes {
+		route := &r.status.Routes[i]
+		if c := statecount.Of(route, outbox.StateRetrying); c != nil && statecount.HidesErrors(c) {
+			names = append(names, route.Name)
+		}
+	}
+	return names
 }
 
 func (r *statusReader) lastError(row pgx.CollectableRow) error {

@@ -102,14 +102,18 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 
 // lastErrors looks for the last error of a state on one shard. If the last messages have none, it searches the
 // first ones: after an operator's retry, those are attempted first.
-func (r *statusReader) lastErrors(route string, state outbox.State, shard int) (found []statecount.LastError, err error) {
+func (r *statusReader) lastErrors(route string, shard int, count *admin.StateCount) (found []statecount.LastError, err error) {
+	state, depth := count.State, statecount.Glance
 	if state != outbox.StateRetrying && state != outbox.StateFailed && state != outbox.StatePending {
 		return nil, nil
+	}
+	if statecount.HidesErrors(count) {
+		depth = statecount.Sample
 	}
 	for _, search := range []struct {
 		statement string
 		limit     int
-	}{{lastErrorSQL, 1}, {lastErrorSQL, statecount.Sample}, {firstErrorSQL, statecount.Sample}} {
+	}{{lastErrorSQL, 1}, {lastErrorSQL, depth}, {firstErrorSQL, depth}} {
 		e := statecount.LastError{State: state}
 		var at sql.NullInt64
 		err := r.tx.QueryRowContext(r.ctx, search.statement, route, state, shard, search.limit).Scan(&e.Text, &at, &e.Snoozed)

@@ -301,7 +301,7 @@ func (r *statusReader) parked(route *admin.RouteStatus) error {
 			if err := r.addDetails(route.Name, s.Shard, n, &count); err != nil {
 				return err
 			}
-			found, err := r.lastErrors(route.Name, state, s.Shard)
+			found, err := r.lastErrors(route.Name, s.Shard, &count)
 			if err != nil {
 				return err
 			}

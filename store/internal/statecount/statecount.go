@@ -16,6 +16,8 @@ import (
 const (
 	// Sample is how many parked messages of one state and shard are read for the details.
 	Sample = 5000
+	// Glance is how many are searched for an error if the sample gives no reason to expect one.
+	Glance = 100
 	// Recently is the period of StateCount.Recent.
 	Recently = time.Hour
 
@@ -78,6 +80,12 @@ type LastError struct {
 	Text    string
 	At      time.Time
 	Snoozed bool
+}
+
+// HidesErrors reports whether a search for the last error needs a whole Sample. That is so if some retrying messages
+// were rejected, because many queued and snoozed ones may surround them.
+func HidesErrors(c *admin.StateCount) bool {
+	return c.State == outbox.StateRetrying && c.Count > c.Queued+c.Snoozed
 }
 
 // SetLastErrors gives the route and each of its counts the latest of the errors. A snooze counts only if there
