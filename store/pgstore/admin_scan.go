@@ -91,6 +91,9 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (admin.Window, error) {
 			return err
 		}
 		if s.Filter.ParkedOnly() && s.Route != "" {
+			if _, err := tx.Exec(ctx, parkedPlansSQL); err != nil {
+				return err
+			}
 			err = a.scan(ctx, tx, a.schema.LogSQL(scanParkedSQL, s.Shard), s, from, to, &w)
 		} else {
 			err = a.scanStates(ctx, tx, s, from, to, &w)
