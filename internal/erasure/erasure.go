@@ -20,6 +20,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/relay"
 )
 
 // Note stands in the audit for an erased key, and for the note of an entry about an erased message.
@@ -71,6 +72,15 @@ type Page struct {
 // Add appends a message.
 func (p *Page) Add(seq int64, id uuid.UUID, topic string) {
 	p.Seqs, p.IDs, p.topics = append(p.Seqs, seq), append(p.IDs, id), append(p.topics, unique.Make(topic))
+}
+
+// ReceiptSlots returns the slots in which the receipts of the messages are. No index has their numbers.
+func (p Page) ReceiptSlots() []int64 {
+	slots := make([]int64, len(p.Seqs))
+	for i, seq := range p.Seqs {
+		slots[i] = seq % relay.ReceiptSlots
+	}
+	return slots
 }
 
 // items returns the messages with only their places, IDs and topics.

@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -29,41 +30,49 @@ const (
 	// new route from reading a message before the erasure has committed.
 	lockAllCursorsSQL = `LOCK TABLE {s}.cursor IN EXCLUSIVE MODE`
 
-	// eraseLogSQL compares the ids, because after a failover a number may belong to another message.
-	// The update gives the row a new xmin. A row that was copied from another cluster would then look
+	// In the statements for a page, $1 has the numbers and $2 the ids. They compare both, because after a failover a
+	// number may belong to another message. IS TRUE prevents a join, for which the planner may read the whole table.
+	pageSQL = `unnest($1::bigint[], $2::text[]::uuid[])`
+	// parkedOfPageSQL selects the rows p of the shard $3, on all routes. No index begins with the shard.
+	parkedOfPageSQL = `p.id = ANY ($2::text[]::uuid[]) AND ((p.shard, p.seq, p.id) IN (SELECT $3::integer, * FROM ` + pageSQL + `)) IS TRUE`
+
+	// eraseLogSQL gives the row a new xmin. A row that was copied from another cluster would then look
 	// like a new one with a used number (reusedNumberSQL). So it loses its xid.
 	eraseLogSQL = `UPDATE {log} AS l SET payload = '', headers = NULL, content_type = $4, not_before = NULL, expires = $5::timestamptz,
 			key = CASE WHEN $3 THEN '' ELSE l.key::text END,
 			xid = CASE WHEN l.xid < ` + nextXidSQL + ` AND (l.xmin::text::bigint - l.xid::xid::text::bigint)::bit(32)::integer >= 0 THEN l.xid ELSE '0' END
-		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE l.seq = o.seq AND l.id = o.id`
+		WHERE l.seq = ANY ($1::bigint[]) AND ((l.seq, l.id) IN (SELECT * FROM ` + pageSQL + `)) IS TRUE`
 
 	// eraseParkedSQL opens the keys at once, unless a call holds a lease on the row. The next lease on the shard
 	// makes their blocked messages due.
 	eraseParkedSQL = `UPDATE {s}.parked AS p SET payload = '', headers = NULL, content_type = $4, expires = $5::timestamptz, error_class = '', history = '[]',
-			key = CASE WHEN $3 THEN '' ELSE p.key END, state = 'discarded', changed_at = clock_timestamp(),
-			(error, closes, due_at) = (SELECT CASE WHEN leased THEN p.error ELSE '' END, leased AND p.closes AND NOT $3, CASE WHEN leased THEN p.due_at END
+			key = CASE WHEN $6 THEN '' ELSE p.key END, state = 'discarded', changed_at = clock_timestamp(),
+			(error, closes, due_at) = (SELECT CASE WHEN leased THEN p.error ELSE '' END, leased AND p.closes AND NOT $6, CASE WHEN leased THEN p.due_at END
 				FROM (SELECT ` + inCallSQL + ` AS leased) AS lease)
-		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE p.shard = $6 AND p.seq = o.seq AND p.id = o.id`
+		WHERE ` + parkedOfPageSQL
 
 	// settleSucceededSQL lets the messages of left calls that have succeeded count as sent. Their shard's lease must be
 	// revoked first, because it counts their rows.
-	settleSucceededSQL = `DELETE FROM {s}.parked WHERE shard = $1 AND seq = ANY ($2::bigint[]) AND error = '` + stored.CallSucceeded + `'`
+	settleSucceededSQL = `DELETE FROM {s}.parked AS p WHERE ` + parkedOfPageSQL + ` AND error = '` + stored.CallSucceeded + `'`
 
-	eraseReceiptsSQL = `DELETE FROM {s}.receipt WHERE shard = $1 AND seq = ANY ($2::bigint[])`
+	// eraseReceiptsSQL gets a range of slots, because the planner may use a list only as a filter.
+	eraseReceiptsSQL = `DELETE FROM {s}.receipt WHERE shard = $1 AND slot BETWEEN $3 AND $4 AND seq = ANY ($2::bigint[])`
 
-	// One of the conditions completes emptyAuditSQL or findAuditSQL.
+	// One of the conditions completes emptyAuditSQL or findAuditSQL. INTERSECT hashes, where && would compare all pairs.
 	emptyAuditSQL    = `UPDATE {s}.audit SET filter = NULL, note = '` + erasure.Note + `'` + filledAuditSQL
 	findAuditSQL     = `SELECT id FROM {s}.audit` + filledAuditSQL
 	filledAuditSQL   = ` WHERE action <> 'erase' AND filter IS NOT NULL AND `
-	aboutMessagesSQL = `id IN (SELECT audit_id FROM {s}.audit_part WHERE shard = $1 AND last_seq >= ($2::bigint[])[1] AND seqs && $2::bigint[])`
-	withIDsSQL       = `id = ANY ($1::bigint[])`
-	aboutKeySQL      = `$1::text <> '' AND (filter ->> 'key' = $1 OR starts_with($1, filter ->> 'key_prefix'))`
+	aboutMessagesSQL = `id = ANY (ARRAY(SELECT audit_id FROM {s}.audit_part
+		WHERE shard = $1 AND last_seq >= ($2::bigint[])[1] AND first_seq <= ($2::bigint[])[cardinality($2::bigint[])]
+			AND EXISTS (SELECT unnest(seqs) INTERSECT SELECT unnest($2::bigint[]))))`
+	withIDsSQL  = `id = ANY ($1::bigint[])`
+	aboutKeySQL = `$1::text <> '' AND (filter ->> 'key' = $1 OR starts_with($1, filter ->> 'key_prefix'))`
 
 	// fenceErasedSQL leaves a lease alone if its route has settled all of the messages, and has parked none.
-	fenceErasedSQL = `UPDATE {s}.cursor AS c SET ` + revokeSQL + ` WHERE shard = $1 AND EXISTS (
-			SELECT FROM unnest($2::bigint[]) AS o (seq) WHERE o.seq > c.pos OR c.unsettled @> o.seq
-				OR EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = c.route AND g.shard = $1 AND g.numbers @> o.seq)
-				OR EXISTS (SELECT FROM {s}.parked AS p WHERE p.route = c.route AND p.shard = $1 AND p.seq = o.seq))
+	fenceErasedSQL = `UPDATE {s}.cursor AS c SET ` + revokeSQL + ` WHERE shard = $3 AND (
+			route = ANY (ARRAY(SELECT DISTINCT route FROM {s}.parked AS p WHERE ` + parkedOfPageSQL + `))
+			OR EXISTS (SELECT FROM unnest($1::bigint[]) AS o (seq) WHERE o.seq > c.pos OR c.unsettled @> o.seq
+				OR EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = c.route AND g.shard = $3 AND g.numbers @> o.seq)))
 		RETURNING token::text`
 
 	leasedSQL     = `SELECT EXISTS (SELECT FROM {s}.cursor WHERE token = ANY ($1::text[]::uuid[]) AND lease_until > clock_timestamp())`
@@ -107,15 +116,17 @@ func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *adm
 		return batch.Queue(e.schema.LogSQL(sql, p.Shard), args...)
 	}
 	queue(noHiddenRowsSQL)
+	queue(byIndexSQL)
 	queue(keepUncleanedSQL, e.schema.Name(), p.Shard)
 	queue(lockAllCursorsSQL)
-	queue(fenceErasedSQL, p.Shard, p.Seqs).Query(collect(&tokens, pgx.RowTo[string]))
-	queue(settleSucceededSQL, p.Shard, p.Seqs)
+	queue(fenceErasedSQL, p.Seqs, ids, p.Shard).Query(collect(&tokens, pgx.RowTo[string]))
+	queue(settleSucceededSQL, p.Seqs, ids, p.Shard)
 	queue(eraseLogSQL, p.Seqs, ids, keys, stored.ErasedContentType, stored.ErasedExpires)
-	queue(eraseParkedSQL, p.Seqs, ids, keys, stored.ErasedContentType, stored.ErasedExpires, p.Shard)
+	queue(eraseParkedSQL, p.Seqs, ids, p.Shard, stored.ErasedContentType, stored.ErasedExpires, keys)
 	queue(emptyAuditSQL+aboutMessagesSQL, p.Shard, p.Seqs)
 	if keys {
-		queue(eraseReceiptsSQL, p.Shard, p.Seqs)
+		slots := p.ReceiptSlots()
+		queue(eraseReceiptsSQL, p.Shard, p.Seqs, slices.Min(slots), slices.Max(slots))
 	}
 	err = e.audited(ctx, entry, func(tx pgx.Tx, written *admin.Entry) error {
 		if err := pgtx.LimitLockWait(ctx, tx, eraseLockWait); err != nil {

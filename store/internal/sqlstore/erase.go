@@ -25,36 +25,42 @@ const (
 	selectErasableSQL = `SELECT seq, id, topic FROM {log} WHERE ` + erasableSQL + `
 	UNION SELECT seq, id, coalesce(topic, '') FROM postrider_parked WHERE shard = ?1 AND seq NOT IN (SELECT seq FROM {log}) AND ` + erasableSQL + ` ORDER BY seq`
 
+	// nextParkedRouteSQL does not ask the cursors, because parked messages remain if somebody deletes one.
+	nextParkedRouteSQL = `SELECT route FROM postrider_parked {index PRIMARY} WHERE route > ? ORDER BY route LIMIT 1`
+	// settleSucceededSQL lets the message of a left call that has succeeded count as sent. Its shard's lease must be
+	// revoked first, because it counts the row.
+	settleSucceededSQL = `DELETE FROM postrider_parked` + oneParkedSQL
+
 	// In the following statements, ?1 is the shard and ?2 has the numbers.
-	erasedIDsSQL = `SELECT seq, id FROM {log} WHERE seq {in ?2}`
-	eraseLogSQL  = `UPDATE {log} SET payload = x'', headers = '{}', content_type = ?4, not_before = NULL, expires = ?5,
+	erasedIDsSQL = `SELECT seq, id FROM {log} {index PRIMARY} WHERE seq {in ?2}`
+	// erasedParkedSQL returns the rows of the route ?3.
+	erasedParkedSQL = `SELECT seq, id IS NOT NULL, error = '` + stored.CallSucceeded + `' FROM postrider_parked {index PRIMARY}
+	WHERE route = ?3 AND shard = ?1 AND seq {in ?2}`
+	eraseLogSQL = `UPDATE {log} {index PRIMARY} SET payload = x'', headers = '{}', content_type = ?4, not_before = NULL, expires = ?5,
 	key = CASE WHEN ?3 THEN '' ELSE key END WHERE seq {in ?2}`
 	// eraseParkedSQL opens the keys at once, unless a call holds a lease on the row. The next lease on the shard
 	// makes their blocked messages due.
-	eraseParkedSQL = `UPDATE postrider_parked SET payload = x'', headers = '{}', content_type = ?4, expires = ?5, error_class = '', history = '[]',
+	eraseParkedSQL = `UPDATE postrider_parked {index PRIMARY} SET payload = x'', headers = '{}', content_type = ?4, expires = ?5, error_class = '', history = '[]',
 	key = CASE WHEN ?3 THEN '' ELSE key END, state = 'discarded', changed_at = {now},
 	closes = (closes AND NOT ?3 AND ` + inCallSQL + `),
 	due = CASE WHEN {sqlite}NOT ?3 AND {mysql}{end}` + keepsLeaseSQL + ` THEN due END,
 	error = CASE WHEN ` + inCallSQL + ` THEN error ELSE '' END
-	WHERE shard = ?1 AND seq {in ?2}`
-	// settleSucceededSQL lets the messages of left calls that have succeeded count as sent. Their shard's lease must be
-	// revoked first, because it counts their rows.
-	settleSucceededSQL = `DELETE FROM postrider_parked WHERE shard = ?1 AND seq {in ?2} AND error = '` + stored.CallSucceeded + `'`
-	// withoutCopySQL returns the parked rows that have only the number of their message.
-	withoutCopySQL   = `SELECT route, seq FROM postrider_parked WHERE shard = ?1 AND id IS NULL AND seq {in ?2}`
-	eraseReceiptsSQL = `DELETE FROM postrider_receipt WHERE ?3 AND shard = ?1 AND seq {in ?2}`
+	WHERE route = ?6 AND shard = ?1 AND seq {in ?2}`
+	// eraseReceiptsSQL finds the rows by their slots ?3.
+	eraseReceiptsSQL = `DELETE {sqlite}{mysql}r {end}FROM postrider_receipt AS r {index PRIMARY} WHERE shard = ?1 AND slot {in ?3} AND seq {in ?2}`
 
 	emptyAuditSQL  = `UPDATE postrider_audit SET filter = NULL, note = '` + erasure.Note + `'` + filledAuditSQL
 	findAuditSQL   = `SELECT id FROM postrider_audit` + filledAuditSQL
 	filledAuditSQL = ` WHERE action <> 'erase' AND filter IS NOT NULL AND `
-	erasedAuditSQL = `SELECT DISTINCT audit_id FROM postrider_audit_part AS p, {numbers p.seqs} AS s WHERE shard = ?1 AND last_seq >= ?3 AND s.value {in ?2}`
-	eraseAuditSQL  = emptyAuditSQL + `id {in ?}`
-	aboutKeySQL    = `?1 <> '' AND json_valid({utf8 filter}) AND ({sqlite}filter ->> 'key' = ?1 OR instr(?1, filter ->> 'key_prefix') = 1
+	// erasedAuditSQL unpacks only the parts that overlap the numbers from ?3 to ?4, and whose entry is not yet empty.
+	erasedAuditSQL = `SELECT DISTINCT a.id FROM postrider_audit_part AS p {index by_seq} {then} postrider_audit AS a {then} {numbers p.seqs} AS s` +
+		filledAuditSQL + `a.id = audit_id AND shard = ?1 AND last_seq >= ?3 AND first_seq <= ?4 AND s.value {in ?2}`
+	eraseAuditSQL = emptyAuditSQL + `id {in ?}`
+	aboutKeySQL   = `?1 <> '' AND json_valid({utf8 filter}) AND ({sqlite}filter ->> 'key' = ?1 OR instr(?1, filter ->> 'key_prefix') = 1
 	{mysql}json_unquote(json_extract({utf8 filter}, '$.key')) = CAST(?1 AS BINARY) OR instr(CAST(?1 AS BINARY), json_unquote(json_extract({utf8 filter}, '$.key_prefix'))) = 1{end})`
 
-	erasedCursorsSQL = `SELECT route, token, pos, unsettled, EXISTS (SELECT 1 FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = ?1 AND p.seq {in ?2})
-	FROM postrider_cursor AS c WHERE shard = ?1`
-	leasesSQL = `SELECT concat(route, '/', shard, '/', token) FROM postrider_cursor WHERE expires > {now}`
+	erasedCursorsSQL = `SELECT route, token, pos, unsettled FROM postrider_cursor WHERE shard = ?`
+	leasesSQL        = `SELECT concat(route, '/', shard, '/', token) FROM postrider_cursor WHERE expires > {now}`
 
 	// hideErrorsSQL fires a trigger on SQLite. On MySQL, the next report goes through hideErased.
 	hideErrorsSQL   = `UPDATE postrider_member SET erased = {now}{sqlite}{mysql}, report = NULL{end}`
@@ -108,10 +114,14 @@ func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *adm
 		if err := checkSameMessages(ctx, tx, p); err != nil {
 			return err
 		}
-		if tokens, err = fenceErased(ctx, tx, p); err != nil {
+		parked, err := findParked(ctx, tx, p)
+		if err != nil {
 			return err
 		}
-		if err := eraseRows(ctx, tx, p, keys); err != nil {
+		if tokens, err = fenceErased(ctx, tx, p, parked); err != nil {
+			return err
+		}
+		if err := eraseRows(ctx, tx, p, parked, keys); err != nil {
 			return err
 		}
 		if err := recordEntry(ctx, tx, written, count); err != nil {
@@ -135,42 +145,81 @@ func checkSameMessages(ctx context.Context, tx *transaction, p erasure.Page) err
 	})
 }
 
+// erasedRow is a parked row of a message that is being erased.
+type erasedRow struct {
+	seq           int64
+	hasCopy       bool // otherwise it has only the number of its message
+	callSucceeded bool
+}
+
+// findParked returns the parked rows of a page, by route. It takes the routes one by one, because no index of
+// postrider_parked begins with the shard.
+func findParked(ctx context.Context, tx *transaction, p erasure.Page) (map[string][]erasedRow, error) {
+	scanErased := func(scan func(...any) error, r *erasedRow) error { return scan(&r.seq, &r.hasCopy, &r.callSucceeded) }
+	parked := map[string][]erasedRow{}
+	for route := ""; ; {
+		rows, err := collect(ctx, tx, scanErased, erasedParkedSQL, p.Shard, numbers(p.Seqs), route)
+		if err != nil {
+			return nil, err
+		}
+		if len(rows) > 0 {
+			parked[route] = rows
+		}
+		if err := tx.QueryRowContext(ctx, nextParkedRouteSQL, route).Scan(&route); errors.Is(err, sql.ErrNoRows) {
+			return parked, nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+}
+
 // eraseRows empties the messages, their parked copies, and the audit entries about them.
-func eraseRows(ctx context.Context, tx *transaction, p erasure.Page, keys bool) error {
+func eraseRows(ctx context.Context, tx *transaction, p erasure.Page, parked map[string][]erasedRow, keys bool) error {
+	entries, err := entriesAbout(ctx, tx, p)
+	if err != nil {
+		return err
+	}
 	args := []any{p.Shard, numbers(p.Seqs), keys, stored.ErasedContentType, stored.ErasedExpires.UnixMicro()}
-	scanRef := func(scan func(...any) error, r *admin.Ref) error { return scan(&r.Route, &r.Seq) }
-	withoutCopy, err := collect(ctx, tx, scanRef, withoutCopySQL, args...)
-	if err != nil {
-		return err
-	}
-	entries, err := collect(ctx, tx, scanValue[int64], erasedAuditSQL, p.Shard, numbers(p.Seqs), p.Seqs[0])
-	if err != nil {
-		return err
-	}
+	fillCopy := logSQL(fillCopySQL, p.Shard)
 	each := tx.batch()
-	for _, statement := range []string{settleSucceededSQL, eraseLogSQL, eraseParkedSQL, eraseReceiptsSQL} {
-		each.exec(ctx, logSQL(statement, p.Shard), args...)
+	each.exec(ctx, logSQL(eraseLogSQL, p.Shard), args...)
+	for route, rows := range parked {
+		for _, r := range rows {
+			if r.callSucceeded {
+				each.exec(ctx, settleSucceededSQL, route, p.Shard, r.seq)
+			}
+		}
+		each.exec(ctx, eraseParkedSQL, append(args, route)...)
+		for _, r := range rows {
+			if !r.hasCopy {
+				each.exec(ctx, fillCopy, route, p.Shard, r.seq)
+			}
+		}
 	}
-	for _, r := range withoutCopy {
-		each.exec(ctx, logSQL(fillCopySQL, p.Shard), r.Route, p.Shard, r.Seq)
+	if keys {
+		each.exec(ctx, eraseReceiptsSQL, p.Shard, numbers(p.Seqs), numbers(p.ReceiptSlots()))
 	}
 	each.exec(ctx, eraseAuditSQL, numbers(entries))
 	return each.flush(ctx)
 }
 
+// entriesAbout returns the IDs of the audit entries that an erasure of the page empties.
+func entriesAbout(ctx context.Context, q querier, p erasure.Page) ([]int64, error) {
+	return collect(ctx, q, scanValue[int64], erasedAuditSQL, p.Shard, numbers(p.Seqs), p.Seqs[0], p.Seqs[len(p.Seqs)-1])
+}
+
 // fenceErased gives new tokens to the leases of the shard, and returns them in the form of leasesSQL. It
 // leaves a lease alone if its route has settled all of the messages, and has parked none.
-func fenceErased(ctx context.Context, tx *transaction, p erasure.Page) (tokens []string, err error) {
+func fenceErased(ctx context.Context, tx *transaction, p erasure.Page, parked map[string][]erasedRow) (tokens []string, err error) {
 	var routes []string
-	err = sqltx.EachRow(ctx, tx, erasedCursorsSQL, []any{p.Shard, numbers(p.Seqs)}, func(scan func(...any) error) error {
+	err = sqltx.EachRow(ctx, tx, erasedCursorsSQL, []any{p.Shard}, func(scan func(...any) error) error {
 		var route string
 		var c cursor
-		var parked bool
-		if err := scan(&route, &c.token, &c.pos, &c.unsettled, &parked); err != nil {
+		if err := scan(&route, &c.token, &c.pos, &c.unsettled); err != nil {
 			return err
 		}
 		unsettled, err := decodeNumbers(c.unsettled)
-		if parked || slices.Max(p.Seqs) > c.pos || slices.ContainsFunc(p.Seqs, unsettled.Has) {
+		if len(parked[route]) > 0 || slices.Max(p.Seqs) > c.pos || slices.ContainsFunc(p.Seqs, unsettled.Has) {
 			routes, tokens = append(routes, route), append(tokens, fmt.Sprintf("%s/%d/%d", route, p.Shard, c.token+1))
 		}
 		return err
@@ -186,11 +235,7 @@ func fenceErased(ctx context.Context, tx *transaction, p erasure.Page) (tokens [
 }
 
 func (e eraser) Audited(ctx context.Context, p erasure.Page) ([]int64, error) {
-	ids, err := collect(ctx, e.db, scanValue[int64], erasedAuditSQL, p.Shard, numbers(p.Seqs), p.Seqs[0])
-	if err != nil {
-		return nil, err
-	}
-	return collect(ctx, e.db, scanValue[int64], findAuditSQL+`id {in ?}`, numbers(ids))
+	return entriesAbout(ctx, e.db, p)
 }
 
 func (e eraser) AuditedKey(ctx context.Context, key string) ([]int64, error) {
