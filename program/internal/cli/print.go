@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -39,9 +40,15 @@ func stamp(t time.Time) string {
 }
 
 // table prints aligned columns. The cells must already be safe.
-type table struct{ w *tabwriter.Writer }
+type table struct {
+	w      *tabwriter.Writer
+	buffer *bufio.Writer // tabwriter writes each cell and its padding separately
+}
 
-func newTable(w io.Writer) *table { return &table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)} }
+func newTable(w io.Writer) *table {
+	buffer := bufio.NewWriter(w)
+	return &table{tabwriter.NewWriter(buffer, 0, 0, 2, ' ', 0), buffer}
+}
 
 func (t *table) row(cells ...string) {
 	for i, c := range cells {
@@ -52,7 +59,12 @@ func (t *table) row(cells ...string) {
 	fmt.Fprintln(t.w, strings.Join(cells, "\t")) // flush returns the errors
 }
 
-func (t *table) flush() error { return t.w.Flush() }
+func (t *table) flush() error {
+	if err := t.w.Flush(); err != nil {
+		return err
+	}
+	return t.buffer.Flush()
+}
 
 func printJSON(w io.Writer, v any) error {
 	text, err := json.MarshalIndent(v, "", "  ")
