@@ -10,8 +10,7 @@ export interface LongNumber {
 
 // A double keeps every number of up to 15 digits whose exponent has at most two.
 const candidates = /(?:^|[:,[])\s*-?\d(?:[\d.]{15}|[\d.]*[eE][+-]?\d{3})[\d.eE+-]*/g;
-const integerCandidates = /(?:^|[:,[])\s*-?\d{16,}/g;
-const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
+const integerCandidates = /(?:^|[:,[])\s*-?\d{16,}(?![\d.eE])/g;
 /** Keeps the search within the stack. */
 const maxDepth = 1000;
 
@@ -23,25 +22,46 @@ export const changedIntegers = (text: string, data: unknown): LongNumber[] =>
   find(text, data, integerCandidates).filter(isChangedInteger);
 
 function find(text: string, data: unknown, pattern: RegExp): LongNumber[] {
-  const matches = text.match(pattern);
-  if (!matches) return [];
-  const long = new Set(matches.map(withoutDelimiter).filter(isLong));
-  if (long.size === 0) return [];
-  let inString = false;
-  const quoted = text.replace(tokens, (token) => {
-    if (token === '"') inString = !inString;
-    return !inString && long.has(token) ? `"${token}"` : token;
+  const isInString = stringTracker(text);
+  const quoted = text.replace(pattern, (match: string, offset: number) => {
+    const digits = match.replace(/^[:,[]?\s*/, '');
+    return isLong(digits) && !isInString(offset) ? `${match.slice(0, -digits.length)}"${digits}"` : match;
   });
-  return differences(data, JSON.parse(quoted), ['data']);
+  return quoted.length === text.length ? [] : differences(data, JSON.parse(quoted));
 }
 
-const withoutDelimiter = (match: string): string => match.replace(/^[:,[]?\s*/, '');
+/** The function tells whether an offset is inside a string. It reads the text once, so the offsets must ascend. */
+function stringTracker(text: string): (offset: number) => boolean {
+  let inString = false;
+  let position = 0;
+  return (offset) => {
+    for (; position < offset; position++) {
+      if (text[position] === '\\') position++;
+      else if (text[position] === '"') inString = !inString;
+    }
+    return inString;
+  };
+}
 
-function differences(rounded: unknown, quoted: unknown, path: string[]): LongNumber[] {
-  if (typeof rounded === 'number' && typeof quoted === 'string') return [{ path, digits: quoted }];
-  if (typeof rounded !== 'object' || rounded === null || path.length > maxDepth) return [];
-  const members = quoted as Record<string, unknown>;
-  return Object.entries(rounded).flatMap(([key, value]) => differences(value, members[key], [...path, key]));
+type Members = Record<string, unknown>;
+
+/** Copies a path only for the numbers that it finds, because a large document can have few of them. */
+function differences(roundedData: unknown, quotedData: unknown): LongNumber[] {
+  const found: LongNumber[] = [];
+  const path: string[] = [];
+  const compare = (rounded: Members, quoted: Members): void => {
+    for (const key of Object.keys(rounded)) {
+      const value = rounded[key];
+      const other = quoted[key];
+      path.push(key);
+      if (typeof value === 'number' && typeof other === 'string') found.push({ path: [...path], digits: other });
+      if (typeof value === 'object' && value !== null && path.length <= maxDepth)
+        compare(value as Members, other as Members);
+      path.pop();
+    }
+  };
+  compare({ data: roundedData }, { data: quotedData });
+  return found;
 }
 
 /** Whether the number is an integer that JavaScript would print as another. No JavaScript producer writes one. */

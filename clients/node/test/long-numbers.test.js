@@ -22,6 +22,7 @@ describe('long numbers', () => {
       [`["\\\\",${big},"\\",${big}",{":${big}":1}]`, ['\\', big, `",${big}`, { [`:${big}`]: 1 }]],
       [`[${'9'.repeat(400)}]`, ['9'.repeat(400)]],
       [`[${third},1e400,1000000000000000000000]`, [1 / 3, Infinity, 1e21]],
+      [`[${big}.5,${big}e2,${big}]`, [2 ** 53 + 2, Number(`${big}e2`), big]],
       [JSON.stringify([2 ** 53, 2 ** 60, 0.1 + 0.2, Number.MAX_VALUE]), [2 ** 53, 2 ** 60, 0.1 + 0.2, Number.MAX_VALUE]],
     ]) assert.deepEqual(await decode(undefined, payload), data);
     await assert.rejects(decode(undefined, `{${big}:1}`), /not JSON/);
