@@ -1,4 +1,4 @@
-// Package store_test counts what each database reads for an operator.
+// Package store_test has the tests that compare the SQL stores.
 package store_test
 
 import (

@@ -39,18 +39,29 @@ func (SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error 
 	return AnySQL{}.Insert(ctx, tx, msgs)
 }
 
-// Insert writes the messages, in this order. The error wraps ErrNoTables if the tables are missing,
-// and ErrTransactionEnded if the server has ended the transaction.
+// Insert writes all messages in this order, or none. The error wraps ErrNoTables if the tables are
+// missing, and ErrTransactionEnded if the server has ended the transaction.
 func (AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
 	tx, err := sqltx.Unprepared(tx)
-	for err == nil && len(msgs) > 0 {
-		var next insertion
+	if err != nil {
+		return explainWrite(err)
+	}
+	var all []*insertion
+	for len(msgs) > 0 {
+		next := &insertion{}
 		for len(msgs) > 0 && next.add(&msgs[0]) {
 			msgs = msgs[1:]
 		}
-		err = insertGuarded(ctx, tx, func(condition string) error { return next.exec(ctx, tx, condition) })
+		all = append(all, next)
 	}
-	return explainWrite(err)
+	return explainWrite(sqltx.AllOrNone(ctx, tx, len(all), func() error {
+		for _, next := range all {
+			if err := insertGuarded(ctx, tx, func(condition string) error { return next.exec(ctx, tx, condition) }); err != nil {
+				return err
+			}
+		}
+		return nil
+	}))
 }
 
 // The limits of one INSERT. A larger message gets its own, so a payload that the table refuses never

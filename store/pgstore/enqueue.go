@@ -218,14 +218,8 @@ func (s AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Messa
 	if err != nil {
 		return err
 	}
-	for len(msgs) > 0 {
-		page := firstPage(msgs)
-		if err := s.insertPage(ctx, tx, page); err != nil {
-			return err
-		}
-		msgs = msgs[len(page):]
-	}
-	return nil
+	pages := pagesOf(msgs)
+	return allOrNone(ctx, tx, len(pages), func(i int) error { return s.insertPage(ctx, tx, pages[i]) })
 }
 
 // LockKeys locks the keys until the transaction ends, with advisory locks.
@@ -289,10 +283,10 @@ func (s DirectSQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Me
 		return fmt.Errorf("the field Shards is %d: %s", s.Shards, shardsAdvice)
 	}
 	tx, err := sqltx.Plain(tx)
-	for i := 0; err == nil && i < len(msgs); i++ {
-		err = s.insert(ctx, tx, &msgs[i])
+	if err != nil {
+		return err
 	}
-	return err
+	return allOrNone(ctx, tx, len(msgs), func(i int) error { return s.insert(ctx, tx, &msgs[i]) })
 }
 
 // checkedKey returns an expression for the key, which fails unless one of the two types records s.Shards.

@@ -35,6 +35,15 @@ const (
 	enqueuePageBytes = 512 << 10
 )
 
+// pagesOf divides the messages among statements.
+func pagesOf(msgs []outbox.Message) (pages [][]outbox.Message) {
+	for len(msgs) > 0 {
+		page := firstPage(msgs)
+		pages, msgs = append(pages, page), msgs[len(page):]
+	}
+	return pages
+}
+
 // firstPage returns the messages of the next statement: at least one.
 func firstPage(msgs []outbox.Message) []outbox.Message {
 	size := 0
@@ -73,4 +82,21 @@ func (s AnySQL) insertPage(ctx context.Context, tx outbox.SQLTx, msgs []outbox.M
 		return err
 	}
 	return s.call(ctx, tx, s.Schema.sql(enqueueManySQL), string(document))
+}
+
+const abortSQL = `DO $$ BEGIN RAISE 'postrider: only a part of a list was enqueued, so the transaction cannot commit'; END $$`
+
+// allOrNone runs the statements of one enqueue. An error of the server aborts the transaction. After any other,
+// such as the end of ctx between two statements, the caller could still commit the earlier ones.
+func allOrNone(ctx context.Context, tx outbox.SQLTx, statements int, insert func(i int) error) error {
+	for i := range statements {
+		err := insert(i)
+		if err != nil && i > 0 && sqlState(err) == "" {
+			_, _ = tx.ExecContext(context.WithoutCancel(ctx), abortSQL)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -40,12 +40,12 @@ const (
 	becomeWriterSQL = `DELETE FROM postrider_meta WHERE name = ''`
 )
 
-// Insert writes the messages, in this order.
+// Insert writes all messages in this order, or none.
 func (SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error {
 	return AnySQL{}.Insert(ctx, tx, msgs)
 }
 
-// Insert writes the messages, in this order.
+// Insert writes all messages in this order, or none.
 func (AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
 	tx, err := sqltx.Plain(tx)
 	if err != nil {
@@ -74,12 +74,14 @@ func (AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message
 			}
 		}()
 	}
-	for i := range msgs {
-		if err := insert(ctx, tx, prepared, stored.Shard(msgs[i].Key, shards), &msgs[i]); err != nil {
-			return fmt.Errorf("sqlitestore: insert message %d: %w", i, err)
+	return sqltx.AllOrNone(ctx, tx, len(msgs), func() error {
+		for i := range msgs {
+			if err := insert(ctx, tx, prepared, stored.Shard(msgs[i].Key, shards), &msgs[i]); err != nil {
+				return fmt.Errorf("sqlitestore: insert message %d: %w", i, err)
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func insert(ctx context.Context, tx outbox.SQLTx, prepared map[int]*sql.Stmt, shard int, m *outbox.Message) error {
