@@ -22,6 +22,9 @@ const (
 
 // Queue holds the calls that wait for a batch. The zero value works. It is safe for concurrent use.
 type Queue struct {
+	// Patience is how long a batch waits for the one before it. 0 means until that has ended.
+	Patience time.Duration
+
 	mu    sync.Mutex
 	lines map[any]*line // by key
 }
@@ -66,7 +69,7 @@ func Do[In, Out any](ctx context.Context, q *Queue, key any, in In, together fun
 		l.running = true
 		go func() {
 			for calls := q.next(key, l); calls != nil; calls = q.next(key, l) {
-				run(calls, together)
+				q.await(func() { run(calls, together) })
 			}
 		}()
 	}
@@ -91,6 +94,23 @@ func Read[T any](ctx context.Context, q *Queue, key any, read func(context.Conte
 		}
 		return results
 	}, func() (T, error) { return read(ctx) })
+}
+
+// await runs a batch, and returns when the next one may begin.
+func (q *Queue) await(batch func()) {
+	if q.Patience == 0 {
+		batch()
+		return
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		batch()
+	}()
+	select {
+	case <-done:
+	case <-time.After(q.Patience):
+	}
 }
 
 // begin opens a line. The caller holds mu.

@@ -3,6 +3,7 @@ package sideeffect
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -26,6 +27,10 @@ type direct interface {
 	RecordAll(ctx context.Context, consumer string, ids []uuid.UUID) error
 }
 
+// patience is the most that sharing may delay a call. Without it, a call beside a distant standby would wait
+// for two commits instead of one.
+const patience = 2 * time.Millisecond
+
 // Records checks and writes the records in a store. Calls that overlap share their round trips and commits.
 // It is safe for concurrent use.
 type Records struct {
@@ -39,6 +44,8 @@ type Records struct {
 func NewRecords[Tx any](store Store[Tx]) *Records {
 	return &Records{
 		direct: store,
+		checks: batching.Queue{Patience: patience},
+		writes: batching.Queue{Patience: patience},
 		knownInTx: func(ctx context.Context, consumer string, id uuid.UUID) (bool, error) {
 			return contract.Recorded(ctx, store, consumer, id)
 		},

@@ -15,9 +15,10 @@ import (
 	"github.com/postrider/postrider/internal/sideeffect"
 )
 
-// slowStore takes a millisecond for each round trip. It has no transactions.
+// slowStore takes the same time for each round trip. It has no transactions.
 type slowStore struct {
 	inbox.Store[struct{}]
+	latency    time.Duration
 	mu         sync.Mutex
 	recorded   []uuid.UUID
 	roundTrips int
@@ -36,7 +37,7 @@ func (s *slowStore) RecordAll(_ context.Context, _ string, ids []uuid.UUID) erro
 }
 
 func (s *slowStore) roundTrip(work func()) {
-	time.Sleep(time.Millisecond)
+	time.Sleep(s.latency)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.roundTrips++
@@ -46,7 +47,7 @@ func (s *slowStore) roundTrip(work func()) {
 func TestOverlappingCallsShareRoundTrips(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const messages = 100
-		store := &slowStore{}
+		store := &slowStore{latency: time.Millisecond}
 		records := sideeffect.NewRecords[struct{}](store)
 		var calls sync.WaitGroup
 		for range messages {
@@ -64,5 +65,24 @@ func TestOverlappingCallsShareRoundTrips(t *testing.T) {
 		if store.roundTrips > 10 {
 			t.Errorf("%d messages took %d round trips", messages, store.roundTrips)
 		}
+	})
+}
+
+func TestACallDoesNotWaitForTheSlowRoundTripsOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const latency = 50 * time.Millisecond
+		records := sideeffect.NewRecords[struct{}](&slowStore{latency: latency})
+		var calls sync.WaitGroup
+		for range 100 {
+			calls.Go(func() {
+				began := time.Now()
+				err := records.Run(t.Context(), "mail", uuid.New(), slog.Default(), func() error { return nil })
+				if took := time.Since(began); err != nil || took > 2*latency*11/10 {
+					t.Errorf("two round trips took %v: %v", took, err)
+				}
+			})
+			time.Sleep(700 * time.Microsecond)
+		}
+		calls.Wait()
 	})
 }
