@@ -5,6 +5,7 @@
 package batching
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"sync"
@@ -67,11 +68,7 @@ func Do[In, Out any](ctx context.Context, q *Queue, key any, in In, together fun
 	l.waiting = append(l.waiting, c)
 	if !l.running {
 		l.running = true
-		go func() {
-			for calls := q.next(key, l); calls != nil; calls = q.next(key, l) {
-				q.await(func() { run(calls, together) })
-			}
-		}()
+		go q.serve(key, l, func(calls []*call) { run(calls, together) })
 	}
 	q.mu.Unlock()
 	switch {
@@ -96,20 +93,14 @@ func Read[T any](ctx context.Context, q *Queue, key any, read func(context.Conte
 	}, func() (T, error) { return read(ctx) })
 }
 
-// await runs a batch, and returns when the next one may begin.
-func (q *Queue) await(batch func()) {
-	if q.Patience == 0 {
-		batch()
-		return
-	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		batch()
-	}()
-	select {
-	case <-done:
-	case <-time.After(q.Patience):
+// serve runs the batches of a line. If one outlasts Patience, another goroutine takes the line over.
+func (q *Queue) serve(key any, l *line, runBatch func([]*call)) {
+	for calls := q.next(key, l); calls != nil; calls = q.next(key, l) {
+		takeover := time.AfterFunc(cmp.Or(q.Patience, math.MaxInt64), func() { q.serve(key, l, runBatch) })
+		runBatch(calls)
+		if !takeover.Stop() {
+			return
+		}
 	}
 }
 
