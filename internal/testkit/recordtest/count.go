@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"strings"
 	"sync/atomic"
 	"testing"
 )
@@ -41,7 +42,7 @@ func (c countedConn) ExecContext(ctx context.Context, query string, args []drive
 	if len(args) > 0 {
 		return nil, driver.ErrSkip // Prepare follows
 	}
-	c.statements.Add(1)
+	c.statements.Add(1 + int64(strings.Count(query, ";")))
 	return c.Conn.(driver.ExecerContext).ExecContext(ctx, query, nil)
 }
 

@@ -81,7 +81,7 @@ func (f Fixture[Tx]) countStatements(t *testing.T) {
 	if ran, err := call(t.Context(), records, id); ran || err != nil {
 		t.Errorf("a duplicate ran: %t, error: %v", ran, err)
 	}
-	if n := f.Statements.Load() - before; n >= f.PerMessage {
+	if n := f.Statements.Load() - before; n > f.PerMessage {
 		t.Errorf("a duplicate costs %d statements", n)
 	}
 }

@@ -77,13 +77,18 @@ func (r refusals) Print(values ...any) {
 	}
 }
 
-// openPool returns a small pool. Its connections are short-lived, so that they follow a failover.
-func openPool(settings *mysql.Config) (*sql.DB, error) {
+// poolSettings returns a copy with the sessions' variables for openPool.
+func poolSettings(settings *mysql.Config) *mysql.Config {
 	settings = settings.Clone()
 	settings.Params = map[string]string{
 		"autocommit": "1", "completion_type": "0", "sql_mode": "'STRICT_ALL_TABLES'", "sql_select_limit": "18446744073709551615",
 		"lock_wait_timeout": "10", "wait_timeout": "60",
 	}
+	return settings
+}
+
+// openPool returns a small pool. Its connections are short-lived, so that they follow a failover.
+func openPool(settings *mysql.Config) (*sql.DB, error) {
 	base, err := mysql.NewConnector(settings)
 	if err != nil {
 		return nil, err

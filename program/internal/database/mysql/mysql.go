@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,9 +30,10 @@ import (
 
 // server is a database on a server.
 type server struct {
-	config   *config.Config
-	settings *mysql.Config
-	pool     *sql.DB // for all that must work without the relay's tables
+	config      *config.Config
+	settings    *mysql.Config
+	pool        *sql.DB // for all that must work without the relay's tables
+	recordsPool *sql.DB // for the inbox records of handlers without a transaction
 
 	mu    sync.Mutex
 	store *mysqlstore.Store // nil until it is needed
@@ -52,7 +54,7 @@ func Open(ctx context.Context, c *config.Config, _ database.Opening) (database.D
 	if err != nil {
 		return nil, err
 	}
-	pool, err := openPool(settings)
+	pool, err := openPool(poolSettings(settings))
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +67,11 @@ func Open(ctx context.Context, c *config.Config, _ database.Opening) (database.D
 	case err != nil:
 		return nil, errors.Join(CannotConnect(c, err), pool.Close())
 	}
-	return &server{config: c, settings: settings, pool: pool}, nil
+	recordsPool, err := openPool(recordsSettings(settings))
+	if err != nil {
+		return nil, errors.Join(err, pool.Close())
+	}
+	return &server{config: c, settings: settings, pool: pool, recordsPool: recordsPool}, nil
 }
 
 // open returns the store, which relays and operators share.
@@ -175,9 +181,9 @@ func (s *server) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.store != nil {
-		return errors.Join(s.store.Close(), s.pool.Close())
+		return errors.Join(s.store.Close(), s.pool.Close(), s.recordsPool.Close())
 	}
-	return s.pool.Close()
+	return errors.Join(s.pool.Close(), s.recordsPool.Close())
 }
 
 func (s *server) Enqueue(ctx context.Context, pages database.Pages) error {
@@ -193,8 +199,14 @@ func (s *server) Enqueue(ctx context.Context, pages database.Pages) error {
 
 const handledSQL = "SELECT id, timestampdiff(MICROSECOND, '1970-01-01', handled_at) FROM postrider_inbox FORCE INDEX (PRIMARY)"
 
+// Handled writes its values in hexadecimal. That takes one round trip, and no character set applies.
 func (s *server) Handled(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
-	handled, err := database.HandledSQL(ctx, s.pool, handledSQL+" WHERE "+recordsOf(consumer, ids))
+	list := make([]string, len(ids))
+	for i := range ids {
+		list[i] = hex.EncodeToString(ids[i][:])
+	}
+	handled, err := database.HandledSQL(ctx, s.pool,
+		handledSQL+" WHERE consumer = x'"+hex.EncodeToString([]byte(consumer))+"' AND id IN (x'"+strings.Join(list, "',x'")+"')")
 	if err != nil {
 		return nil, advice.Reword(err, unlikeSecrets.Replace(err.Error()))
 	}

@@ -3,12 +3,15 @@ package mysql
 import (
 	"crypto/rand"
 	"database/sql"
+	"errors"
+	"maps"
 	"sync/atomic"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/recordtest"
@@ -27,8 +30,9 @@ func TestRecords(t *testing.T) {
 		root := mysqltest.Open(t, login)
 		must(mysqlstore.MigrateInbox(t.Context(), root))
 		open := func(rights string, settings map[string]string) records {
-			user := login.Clone()
-			user.User, user.Passwd, user.Params = "u"+rand.Text(), rand.Text(), settings
+			user := recordsSettings(login)
+			user.User, user.Passwd = "u"+rand.Text(), rand.Text()
+			maps.Copy(user.Params, settings)
 			must(root.Exec(`CREATE USER ` + user.User + ` IDENTIFIED BY '` + user.Passwd + `'`))
 			must(root.Exec(`GRANT ` + rights + ` ON postrider_inbox TO ` + user.User))
 			connector, err := mysql.NewConnector(user)
@@ -40,7 +44,7 @@ func TestRecords(t *testing.T) {
 			readOnly = map[string]string{"tx_read_only": "1"}
 		}
 		recordtest.Run(t, recordtest.Fixture[*sql.Tx]{
-			Store: open("SELECT, INSERT, DELETE", nil), Statements: statements, PerMessage: 2,
+			Store: open("SELECT, INSERT, DELETE", nil), Statements: statements, PerMessage: 4, // BEGIN, INSERT and ROLLBACK; then INSERT
 			Hold: func(t *testing.T, id uuid.UUID) func() {
 				tx, err := root.BeginTx(t.Context(), nil)
 				must(tx, err)
@@ -51,6 +55,17 @@ func TestRecords(t *testing.T) {
 				"read-only":          open("SELECT, INSERT, DELETE", readOnly),
 				"no right to insert": open("SELECT, DELETE", nil),
 			},
+		})
+
+		t.Run("no call starts while a gap is locked", func(t *testing.T) {
+			tx, err := root.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelRepeatableRead})
+			must(tx, err)
+			defer tx.Rollback()
+			must(tx.Exec(`DELETE FROM postrider_inbox WHERE consumer = 'mail'`))
+			_, err = sideeffect.NewRecords(open("SELECT, INSERT, DELETE", nil)).Known(t.Context(), "mail", uuid.New())
+			if !errors.Is(err, contract.ErrRecordHeld) {
+				t.Errorf("the error is %v", err)
+			}
 		})
 
 		t.Run("the right to insert is enough", func(t *testing.T) {
