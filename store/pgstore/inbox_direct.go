@@ -18,8 +18,11 @@ import (
 // The check is an INSERT that is rolled back, because no read can see an uncommitted record: that of a batch,
 // or of inbox_record. It also fails for every reason that would keep the record from being written.
 
-// tryRecordAllSQL is tryRecordBatchSQL without the new IDs, for which a role would need to read the table.
-const tryRecordAllSQL = tryLockSQL + `, added AS (` + insertRecordsSQL + ` RETURNING 1)
+// tryRecordAllSQL is like tryRecordBatchSQL. It only counts the new IDs, because a role would need to read the table for
+// them. It waits less for a held record, because that delays the others. Its transaction ends with it.
+const tryRecordAllSQL = `WITH try AS MATERIALIZED (
+		SELECT pg_try_advisory_xact_lock(` + recordLockKey + `) AS free, set_config('lock_timeout', '20ms', true)),
+	added AS (` + insertRecordsSQL + ` RETURNING 1)
 	SELECT free, (SELECT count(*) FROM added) FROM try`
 
 // AnyRecorded checks the inbox for handlers without a transaction. Applications do not need it.
@@ -28,8 +31,14 @@ func (i Inbox) AnyRecorded(ctx context.Context, consumer string, ids []uuid.UUID
 	var batch pgx.Batch
 	batch.Queue(string(pgtx.Write))
 	i.queueRecords(&batch, consumer, ids, &added)
-	batch.Queue("ROLLBACK") // after an error it is skipped, and the pool drops the connection
-	err := i.onConnection(ctx, func(conn *pgx.Conn) error { return conn.SendBatch(ctx, &batch).Close() })
+	batch.Queue("ROLLBACK")
+	err := i.onConnection(ctx, func(conn *pgx.Conn) error {
+		err := conn.SendBatch(ctx, &batch).Close()
+		if conn.PgConn().TxStatus() == txFailed { // the error has skipped the ROLLBACK
+			_, _ = conn.Exec(ctx, "ROLLBACK") // otherwise the pool drops the connection
+		}
+		return err
+	})
 	return err == nil && added < len(ids), err
 }
 

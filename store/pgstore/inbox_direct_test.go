@@ -84,6 +84,9 @@ func TestRecordsWithoutATransaction(t *testing.T) {
 					return func() { mustAnswer[any](t)(nil, tx.Commit(t.Context())) }
 				},
 			})
+			if stat := store.DB.(*pgxpool.Pool).Stat(); stat.NewConnsCount() != int64(stat.TotalConns()) {
+				t.Errorf("only %d of %d connections are left", stat.TotalConns(), stat.NewConnsCount())
+			}
 		})
 	}
 }

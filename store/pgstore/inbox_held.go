@@ -79,7 +79,7 @@ func (r recordResult) explain(schema Schema, consumer string, id uuid.UUID, quer
 	return false, fmt.Errorf("%w: %s; if that process is frozen, resume or stop it, or run: %s", contract.ErrRecordHeld, l.Holder, l.transaction().EndSQL())
 }
 
-// insertRecordsSQL inserts the IDs in $4, of which $2 is the first. It follows tryLockSQL.
+// insertRecordsSQL inserts the IDs in $4, of which $2 is the first. It follows the query "try".
 // IDs travel as text, which works in every mode in which pgx sends statements.
 const insertRecordsSQL = `INSERT INTO {s}.inbox (consumer, id)
 	SELECT $1::text, id FROM try, unnest(string_to_array($4::text, ',')::uuid[]) AS id WHERE free ON CONFLICT DO NOTHING`

@@ -159,7 +159,7 @@ func TestDeadConnectionAroundACallDoesNotRepeatIt(t *testing.T) {
 		w := v.start(db, description{DatabaseURL: proxy.url, Handlers: []handler{{Name: "mail", MaxAttempts: 1}}})
 		w.awaitReady()
 		expectRecovery(db, w, proxy, "mail", "check", "RECORDED", insert)
-		expectRecovery(db, w, proxy, "mail", "record", "RECORDED.{0,250}(?i:commit)( AND CHAIN)?\x00", insert)
+		expectRecovery(db, w, proxy, "mail", "record", "RECORDED.{0,250}SELECT 1\x00Z", insert) // no ROLLBACK follows
 	})
 }
 
