@@ -236,6 +236,9 @@ const isExactScalar = (value: unknown): boolean =>
     ? value.isWellFormed()
     : Number.isFinite(value) || typeof value === 'boolean' || value === null;
 
+const isRecord = (value: unknown): boolean =>
+  kindOf(value) === 'Object' || (value != null && Object.getPrototypeOf(value) === Object.prototype);
+
 /** Returns a value that JSON.stringify writes exactly. It copies only the arrays and objects that have to change. */
 function plain(given: unknown, walk: Walk): unknown {
   if (ArrayBuffer.isView(given))
@@ -250,7 +253,7 @@ function plain(given: unknown, walk: Walk): unknown {
     if (walk.bigints === 'refuse') refuse(`${pathOf(walk)} is a bigint, which would not arrive as one: pass a string`);
     return (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(String(value));
   }
-  if (!Array.isArray(value) && kindOf(value) !== 'Object') {
+  if (!Array.isArray(value) && !isRecord(value)) {
     const what = value === undefined || typeof value === 'number' ? value : `of type ${kindOf(value)}`;
     refuse(`${pathOf(walk)} is ${what}, which JSON cannot hold`);
   }
@@ -258,7 +261,7 @@ function plain(given: unknown, walk: Walk): unknown {
   walk.parents.push(value);
   // The result of toJSON is copied, because JSON.stringify would also call the toJSON that it inherits.
   const result = Array.isArray(value)
-    ? plainArray(hasToJson ? [...value] : value, walk)
+    ? plainArray(hasToJson ? copyOf(value) : value, walk)
     : plainObject(hasToJson ? { ...(value as Members) } : (value as Members), walk);
   walk.parents.pop();
   return result;
@@ -266,12 +269,15 @@ function plain(given: unknown, walk: Walk): unknown {
 
 type Members = Record<string, unknown>;
 
+/** Reads by index, as JSON.stringify does. An array may have an iterator of its own. */
+const copyOf = (items: unknown[]): unknown[] => Array.from({ length: items.length }, (_, index) => items[index]);
+
 function plainArray(items: unknown[], walk: Walk): unknown[] {
   let copy: unknown[] | undefined;
   for (let index = 0; index < items.length; index++) {
     const item = items[index];
     const written = plainAt(index, item, walk);
-    if (written !== item) (copy ??= [...items])[index] = written;
+    if (written !== item) (copy ??= copyOf(items))[index] = written;
   }
   return copy ?? items;
 }

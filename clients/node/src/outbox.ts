@@ -81,8 +81,9 @@ export function enqueueStatement(
   options?: Options,
 ): { text: string; values: string[]; ids: string[] } {
   const rows = rowsOf(given);
-  const [call, ...values] = callForEach(`${schemaOf(options)}.enqueue`, rows);
-  return { text: `SELECT (${call})::text`, values, ids: rows.map((row) => row.id) };
+  // The caller may prepare the statement under a name.
+  const [text, ...values] = callForEach(`${schemaOf(options)}.enqueue`, rows, { fixedText: true });
+  return { text, values, ids: rows.map((row) => row.id) };
 }
 
 function rowsOf(given: NewMessage | readonly NewMessage[]): Row[] {

@@ -23,6 +23,21 @@ describe('in a transaction', () => {
   beforeEach(() => tx.query('BEGIN'));
   afterEach(() => tx.query('ROLLBACK'));
 
+  test('the text of enqueueStatement can be prepared once for all messages', async () => {
+    const plain = { topic: 'a', payload: 1 };
+    for (const given of [plain, { ...plain, notBefore: new Date() }, [plain, { ...plain, key: 'k' }], []]) {
+      const { text, values } = postrider.enqueueStatement(given);
+      const { rows } = await tx.query({ name: 'enqueue', text, values });
+      assert.deepEqual(rows, [{ count: String([given].flat().length) }]);
+    }
+  });
+
+  test('a tag or an iterator of its own does not change a value', async () => {
+    const list = Object.assign([new Date(0), 1], { *[Symbol.iterator]() { yield NaN; } });
+    await enqueue(tx, { topic: 'a', payload: { tagged: { [Symbol.toStringTag]: 'Order', id: 1 }, list } });
+    assert.equal(String((await enqueued(tx))[0].payload), '{"tagged":{"id":1},"list":["1970-01-01T00:00:00.000Z",1]}');
+  });
+
   for (const c of vectors.enqueue) {
     test(`vector: ${c.name}`, async () => {
       const call = enqueue(tx, inputOf(c));
