@@ -52,7 +52,8 @@ var macros = map[string]struct{ sqlite, mysql string }{
 	// Tables of the elements of a JSON array.
 	"numbers": {`json_each(@)`, `JSON_TABLE(CONVERT(@ USING utf8mb4), '$[*]' COLUMNS (key FOR ORDINALITY, value BIGINT PATH '$'))`},
 	"texts":   {`json_each(@)`, `JSON_TABLE(CONVERT(@ USING utf8mb4), '$[*]' COLUMNS (value VARBINARY(255) PATH '$'))`},
-	"keys":    {`json_each(@)`, `JSON_TABLE(CONVERT(@ USING utf8mb4), '$[*]' COLUMNS (value VARBINARY(1024) PATH '$'))`},
+	// A longer value is cut off, and then still exceeds every key.
+	"keys": {`json_each(@)`, `JSON_TABLE(CONVERT(@ USING utf8mb4), '$[*]' COLUMNS (value VARBINARY(1025) PATH '$'))`},
 	// The followers of a key, and the other parked messages in its way, as the indexes need them. Without _binary,
 	// MariaDB sorts all followers to update the first ones.
 	"blocked": {`state = 'blocked'`, `state = _binary'blocked' AND closes = 1`},
