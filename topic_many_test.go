@@ -52,6 +52,8 @@ func TestEnqueueManyKeepsOrderAndFields(t *testing.T) {
 	items[7].EnqueueOptions = postrider.EnqueueOptions{
 		ID: uuid.New(), NotBefore: soon, Expires: soon.Add(time.Hour), Headers: map[string]string{"tenant": "<a>\\\"\u2028"},
 	}
+	items[8].Expires = time.Date(9999, 12, 31, 23, 59, 59, 0, time.FixedZone("west", -5*3600))
+	items[20].Expires = time.Date(9999, 12, 31, 23, 59, 59, 999_999_999, time.UTC)
 	inEachTransaction(t, newFixture(t), func(t *testing.T, tx any, enqueue func([]postrider.Item[Order]) error) {
 		if err := enqueue(items); err != nil {
 			t.Fatal(err)

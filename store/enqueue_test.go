@@ -69,3 +69,25 @@ func TestACallerCannotCommitAPartOfAList(t *testing.T) {
 		interrupt(t, db, mysqlstore.AnySQL{}, "postrider_outbox")
 	})
 }
+
+func TestAListInsideAReturningLoopOnSQLite(t *testing.T) {
+	store, err := sqlitestore.Open(t.Context(), filepath.Join(t.TempDir(), "outbox.db"), sqlitestore.Options{Shards: 1})
+	check(t, err)
+	defer store.Close()
+	tx, err := store.DB().Begin()
+	check(t, err)
+	defer tx.Rollback()
+	_, err = tx.Exec(`CREATE TABLE orders (id)`)
+	check(t, err)
+	rows, err := tx.Query(`INSERT INTO orders VALUES (1), (2), (3) RETURNING id`)
+	check(t, err)
+	for rows.Next() {
+		check(t, outbox.NewWriter(sqlitestore.SQL{}).Enqueue(t.Context(), tx, outbox.Message{Topic: "a"}, outbox.Message{Topic: "b"}))
+	}
+	check(t, rows.Err())
+	var enqueued int
+	check(t, tx.QueryRow(`SELECT count(*) FROM postrider_log_0`).Scan(&enqueued))
+	if enqueued != 6 {
+		t.Errorf("%d messages are enqueued, want 6", enqueued)
+	}
+}

@@ -64,8 +64,7 @@ func (AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message
 	}))
 }
 
-// The limits of one INSERT. A larger message gets its own, so a payload that the table refuses never
-// undoes other rows. On MySQL that would block other producers.
+// The limits of one INSERT. A larger message gets its own.
 const (
 	insertionRows  = 500
 	insertionBytes = 256 << 10

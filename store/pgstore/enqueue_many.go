@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -52,12 +53,18 @@ func firstPage(msgs []outbox.Message) []outbox.Message {
 		for name, value := range msgs[i].Headers {
 			size += len(name) + len(value)
 		}
-		if i == enqueuePage || size > enqueuePageBytes {
+		if i == enqueuePage || size > enqueuePageBytes || !fitsJSON(msgs[i].NotBefore) || !fitsJSON(msgs[i].Expires) {
 			return msgs[:max(i, 1)]
 		}
 	}
 	return msgs
 }
+
+// fitsJSON reports whether Go and the server agree on the text of a time's year.
+func fitsJSON(t time.Time) bool { return t.UTC().Year() >= 1 && t.UTC().Year() <= 9999 }
+
+// jsonTime cuts off the nanoseconds, which the server would round.
+func jsonTime(t time.Time) any { return timeArg(t.Truncate(time.Microsecond)) }
 
 // insertPage writes the messages with one statement. tx comes from sqltx.Plain.
 func (s AnySQL) insertPage(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
@@ -75,7 +82,7 @@ func (s AnySQL) insertPage(ctx context.Context, tx outbox.SQLTx, msgs []outbox.M
 		if err != nil {
 			return err
 		}
-		rows[i] = enqueueRow{m.Topic, payloadArg(m), m.Key, m.Type, headers, m.ContentType, timeArg(m.NotBefore), timeArg(m.Expires), m.ID}
+		rows[i] = enqueueRow{m.Topic, payloadArg(m), m.Key, m.Type, headers, m.ContentType, jsonTime(m.NotBefore), jsonTime(m.Expires), m.ID}
 	}
 	document, err := json.Marshal(rows)
 	if err != nil {

@@ -76,10 +76,9 @@ def _split(rows: list[dict[str, Any]]) -> list[list[dict[str, Any]]]:
 @contextmanager
 def all_or_none(statement_count: int, execute: Execute) -> Iterator[None]:
     """On MySQL and SQLite, an error undoes only its own statement, and the caller could commit the earlier ones."""
-    if statement_count <= 1:
+    if statement_count <= 1 or not _set_savepoint(execute):
         yield
         return
-    execute("SAVEPOINT postrider_enqueue", ())
     try:
         yield
     except BaseException:
@@ -88,6 +87,16 @@ def all_or_none(statement_count: int, execute: Execute) -> Iterator[None]:
             execute("RELEASE SAVEPOINT postrider_enqueue", ())
         raise
     execute("RELEASE SAVEPOINT postrider_enqueue", ())
+
+
+def _set_savepoint(execute: Execute) -> bool:
+    try:
+        execute("SAVEPOINT postrider_enqueue", ())
+    except Exception as error:
+        if "SQL statements in progress" in str(error):  # SQLite, while the caller reads the rows of a RETURNING clause
+            return False
+        raise
+    return True
 
 
 def _insert_messages(rows: list[dict[str, Any]], execute: Execute) -> None:

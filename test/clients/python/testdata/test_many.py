@@ -152,6 +152,14 @@ class Once(unittest.TestCase):
             orders.enqueue_many(self.tx, [(n, Order(n, "x" * MIB)) for n in range(13)])
         self.assertEqual(stored_count(), 13)
 
+    if SQLITE:
+
+        def test_a_list_inside_a_returning_loop(self):
+            self.tx.cursor().execute("CREATE TABLE looped (id)")
+            for (n,) in self.tx.cursor().execute("INSERT INTO looped VALUES (1), (2), (3) RETURNING id"):
+                orders.enqueue_many(self.tx, [(n, Order(1)), (n, Order(2))])
+            self.assertEqual(stored_count(), 6)
+
     def test_a_large_payload_is_named(self):
         with self.assertRaisesRegex(ValueError, "^item 1: .*--large-payloads"):
             orders.enqueue_many(self.tx, [(1, Order(1)), (1, Order(1, "x" * 16 * MIB))])
