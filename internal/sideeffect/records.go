@@ -27,8 +27,8 @@ type direct interface {
 	RecordAll(ctx context.Context, consumer string, ids []uuid.UUID) error
 }
 
-// patience is the most that sharing may delay a call. Without it, a call beside a distant standby would wait
-// for two commits instead of one.
+// patience is how long a call waits for the round trip before its own. Without a limit, a call beside a distant
+// standby would wait for two commits instead of one.
 const patience = 2 * time.Millisecond
 
 // Records checks and writes the records in a store. Calls that overlap share their round trips and commits.
