@@ -17,6 +17,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
@@ -40,6 +41,8 @@ type prefetchFixture struct {
 
 // noDatabase panics if it is used.
 type noDatabase struct{ database.Database }
+
+func (noDatabase) Records() *sideeffect.Records { return nil }
 
 func withPrefetch(t *testing.T, test func(f *prefetchFixture)) {
 	synctest.Test(t, func(t *testing.T) {
