@@ -19,13 +19,18 @@ import (
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
-// interruptedTx ends a context after the first statement that writes messages.
+// interruptedTx ends a context after the first statement that writes messages. Later statements need a deadline,
+// because the connection may be dead.
 type interruptedTx struct {
 	*sql.Tx
+	t      *testing.T
 	cancel context.CancelFunc
 }
 
 func (tx interruptedTx) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	if ctx.Done() == nil {
+		tx.t.Errorf("nothing can end the statement %s", query)
+	}
 	result, err := tx.Tx.ExecContext(ctx, query, args...)
 	if err == nil && (strings.Contains(query, "INSERT") || strings.Contains(query, "enqueue(")) {
 		tx.cancel()
@@ -40,7 +45,7 @@ func TestACallerCannotCommitAPartOfAList(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		list := slices.Repeat([]outbox.Message{{Topic: "orders"}}, 1500)
-		if err := outbox.NewWriter(store).Enqueue(ctx, interruptedTx{tx, cancel}, list...); !errors.Is(err, context.Canceled) {
+		if err := outbox.NewWriter(store).Enqueue(ctx, interruptedTx{tx, t, cancel}, list...); !errors.Is(err, context.Canceled) {
 			t.Errorf("the error is %v", err)
 		}
 		_ = tx.Commit() // on PostgreSQL it fails

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -97,13 +98,18 @@ const abortSQL = `DO $$ BEGIN RAISE 'postrider: only a part of a list was enqueu
 // such as the end of ctx between two statements, the caller could still commit the earlier ones.
 func allOrNone(ctx context.Context, tx outbox.SQLTx, statements int, insert func(i int) error) error {
 	for i := range statements {
-		err := insert(i)
-		if err != nil && i > 0 && sqlState(err) == "" {
-			_, _ = tx.ExecContext(context.WithoutCancel(ctx), abortSQL)
-		}
-		if err != nil {
+		if err := insert(i); err != nil {
+			if i > 0 && sqlState(err) == "" {
+				abort(ctx, tx)
+			}
 			return err
 		}
 	}
 	return nil
+}
+
+func abort(ctx context.Context, tx outbox.SQLTx) {
+	ctx, cancel := sqltx.UndoContext(ctx)
+	defer cancel()
+	_, _ = tx.ExecContext(ctx, abortSQL) // it always fails
 }

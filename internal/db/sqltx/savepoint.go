@@ -3,12 +3,22 @@ package sqltx
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/postrider/postrider/outbox"
 )
 
 // sqliteBusyWriting is why SQLite refuses a savepoint while the caller reads the rows of a RETURNING clause.
 const sqliteBusyWriting = "SQL statements in progress"
+
+// undoTimeout limits a statement that must run after the caller's context has ended. If it passes, the driver closes
+// the connection, and so nothing commits.
+const undoTimeout = 5 * time.Second
+
+// UndoContext returns the context for such a statement.
+func UndoContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+}
 
 // AllOrNone runs the statements of one enqueue on MySQL or SQLite. There an error undoes only its own statement,
 // so the caller could commit the earlier ones.
@@ -24,7 +34,8 @@ func AllOrNone(ctx context.Context, tx outbox.SQLTx, statements int, insert func
 		return err
 	}
 	err = insert()
-	ctx = context.WithoutCancel(ctx)
+	ctx, cancel := UndoContext(ctx)
+	defer cancel()
 	if err != nil {
 		_, _ = tx.ExecContext(ctx, "ROLLBACK TO postrider_list") // if this fails, the transaction has ended
 	}
