@@ -85,12 +85,20 @@ func Do[In, Out any](ctx context.Context, q *Queue, key any, in In, together fun
 func Read[T any](ctx context.Context, q *Queue, key any, read func(context.Context) (T, error)) (T, error) {
 	return Do(ctx, q, key, read, func(ctx context.Context, all []func(context.Context) (T, error)) map[int]T {
 		result, err := all[0](ctx)
-		results := map[int]T{}
-		for i := 0; err == nil && i < len(all); i++ {
-			results[i] = result
+		if err != nil {
+			return nil
 		}
-		return results
+		return Same(len(all), result)
 	}, func() (T, error) { return read(ctx) })
+}
+
+// Same gives each of a batch's calls the same result.
+func Same[T any](calls int, result T) map[int]T {
+	results := make(map[int]T, calls)
+	for i := range calls {
+		results[i] = result
+	}
+	return results
 }
 
 // serve runs the batches of a line. If one outlasts Patience, another goroutine takes the line over.

@@ -65,7 +65,7 @@ func (r *Records) Known(ctx context.Context, consumer string, id uuid.UUID) (boo
 		if known, err := r.direct.AnyRecorded(ctx, consumer, ids); known || err != nil {
 			return nil
 		}
-		return forAll(ids, false)
+		return batching.Same(len(ids), false)
 	}
 	return batching.Do(ctx, &r.checks, consumer, id, together, func() (bool, error) {
 		known, err := r.direct.AnyRecorded(ctx, consumer, []uuid.UUID{id})
@@ -81,7 +81,7 @@ func (r *Records) record(ctx context.Context, consumer string, id uuid.UUID) err
 		if r.direct.RecordAll(ctx, consumer, ids) != nil {
 			return nil
 		}
-		return forAll(ids, true)
+		return batching.Same(len(ids), true)
 	}
 	_, err := batching.Do(ctx, &r.writes, consumer, id, together, func() (bool, error) {
 		err := r.direct.RecordAll(ctx, consumer, []uuid.UUID{id})
@@ -95,12 +95,3 @@ func (r *Records) record(ctx context.Context, consumer string, id uuid.UUID) err
 
 // needsTransaction reports whether a transaction must follow a direct call, to succeed or to name the cause.
 func needsTransaction(err error) bool { return err != nil && !errors.Is(err, contract.ErrSilent) }
-
-// forAll gives each call of a batch the same result.
-func forAll(ids []uuid.UUID, result bool) map[int]bool {
-	results := make(map[int]bool, len(ids))
-	for i := range ids {
-		results[i] = result
-	}
-	return results
-}

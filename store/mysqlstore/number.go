@@ -119,7 +119,7 @@ func (n *numbering) step(ctx context.Context) (done bool, err error) {
 		}
 		n.newest.Valid = true
 	}
-	// A second pass would list a batch in vain, and make the next batch small.
+	// A second pass would list a batch that it cannot move, and make the next batch small.
 	moved := 0
 	if n.passes.Load() == 0 {
 		if _, moved, err = n.pass(ctx); err != nil {
