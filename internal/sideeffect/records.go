@@ -18,7 +18,8 @@ type Store[Tx any] interface {
 	direct
 }
 
-// direct serves the usual case. Its errors need no explanation, because a transaction then tries again.
+// direct serves the usual case. Its errors need no explanation, because a transaction then tries again. Only
+// contract.ErrSilent and contract.ErrRecordHeld are final.
 type direct interface {
 	// AnyRecorded reports whether any of the messages is recorded, and changes nothing. It fails if a record is held,
 	// or could not be written.
@@ -94,4 +95,6 @@ func (r *Records) record(ctx context.Context, consumer string, id uuid.UUID) err
 }
 
 // needsTransaction reports whether a transaction must follow a direct call, to succeed or to name the cause.
-func needsTransaction(err error) bool { return err != nil && !errors.Is(err, contract.ErrSilent) }
+func needsTransaction(err error) bool {
+	return err != nil && !errors.Is(err, contract.ErrSilent) && !errors.Is(err, contract.ErrRecordHeld)
+}

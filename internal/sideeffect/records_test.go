@@ -2,6 +2,7 @@ package sideeffect_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -84,5 +85,34 @@ func TestACallDoesNotWaitForTheSlowRoundTripsOfOthers(t *testing.T) {
 			time.Sleep(700 * time.Microsecond)
 		}
 		calls.Wait()
+	})
+}
+
+// readOnlyStore refuses to record until a time.
+type readOnlyStore struct {
+	slowStore
+	until time.Time
+}
+
+var errReadOnly = errors.New("read-only")
+
+func (s *readOnlyStore) InTx(context.Context, func(struct{}) error) error { return errReadOnly }
+
+func (s *readOnlyStore) RecordAll(ctx context.Context, consumer string, ids []uuid.UUID) error {
+	if time.Now().Before(s.until) {
+		return errReadOnly
+	}
+	return s.slowStore.RecordAll(ctx, consumer, ids)
+}
+
+func TestARecordOutlastsAnOutageOfEightSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 50 { // the pauses are random
+			store := &readOnlyStore{until: time.Now().Add(8 * time.Second)}
+			err := sideeffect.NewRecords[struct{}](store).Run(t.Context(), "mail", uuid.New(), slog.Default(), func() error { return nil })
+			if err != nil || len(store.recorded) != 1 {
+				t.Fatalf("%d records: %v", len(store.recorded), err)
+			}
+		}
 	})
 }

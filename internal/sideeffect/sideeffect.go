@@ -52,7 +52,7 @@ func (r *Records) Run(ctx context.Context, consumer string, id uuid.UUID, log *s
 func (r *Records) recordPatiently(ctx context.Context, consumer string, id uuid.UUID) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	var pause backoff.Backoff
+	pause := backoff.Backoff{Most: time.Second} // so that the last attempt comes near the timeout
 	for {
 		err := r.record(ctx, consumer, id)
 		if err == nil || !pause.Sleep(ctx) {

@@ -102,7 +102,7 @@ func (e *engine) waitForRow(ctx context.Context, row string) (_ lockHolder, lock
 	_, err = conn.ExecContext(ctx, `SET @usual = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = ?;
 		SELECT 1 FROM `+row+` LOCK IN SHARE MODE; SET innodb_lock_wait_timeout = @usual`, int64(lockPatience/time.Second))
 	if err != nil {
-		discardConn(conn) // it still has the short time-out
+		sqltx.Discard(conn) // it still has the short time-out
 	}
 	if !hasCode(err, codeLockTimeout) {
 		return lockHolder{}, false

@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/mysqllock"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/store/internal/places"
 )
@@ -74,13 +75,13 @@ func insertRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID
 // tryRecord is Record for contract.WithNoWait. It locks no bucket, so a frozen handler
 // delays only its own message.
 func tryRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
-	if _, err := tx.ExecContext(ctx, `SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = `+shortestWaitSQL); err != nil {
+	if _, err := tx.ExecContext(ctx, `SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = `+mysqllock.ShortestWaitSQL); err != nil {
 		return false, err
 	}
 	first, err = insertRecord(ctx, tx, consumer, id)
 	_, restoreErr := tx.ExecContext(ctx, `SET innodb_lock_wait_timeout = @postrider_wait`)
 	if hasCode(err, codeLockTimeout, codeDeadlock) {
-		return false, fmt.Errorf("%w; if its process is frozen, resume or stop it (information_schema.innodb_trx lists open transactions)", contract.ErrRecordHeld)
+		return false, mysqllock.ErrRecordHeld
 	}
 	return first, cmp.Or(err, restoreErr)
 }

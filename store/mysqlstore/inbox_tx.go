@@ -3,7 +3,6 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
 	"sync"
@@ -102,7 +101,7 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 		lock = newSessionLock()
 	}
 	defer func() {
-		discardConn(conn)
+		sqltx.Discard(conn)
 		cancelled := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 		if lock != "" && broke && cancelled {
 			lock.kill(ctx, db)
@@ -124,7 +123,7 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 			var closed sync.WaitGroup
 			closed.Go(func() { // meanwhile, because the KILL may need its place in the pool
 				_ = rollBack()
-				discardConn(conn)
+				sqltx.Discard(conn)
 			})
 			lock.kill(ctx, db)
 			closed.Wait()
@@ -155,12 +154,6 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 		}
 	}
 	return isBroken(endErr), err
-}
-
-// discardConn ends a session, so that its settings and locks do not return to the pool. After
-// conn.Close it does nothing.
-func discardConn(conn *sql.Conn) {
-	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 }
 
 const (

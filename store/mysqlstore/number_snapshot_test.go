@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 // eventually reports whether the condition comes true within a minute.
@@ -44,7 +45,7 @@ func TestOldSnapshotIsNamedAndCostsPollsNothing(t *testing.T) {
 		const passed = 30_000
 		dump, err := r.app.Conn(r.ctx)
 		r.must(err)
-		defer discardConn(dump)
+		defer sqltx.Discard(dump)
 		var id int
 		r.must(dump.QueryRowContext(r.ctx, "SELECT connection_id()").Scan(&id))
 		_, err = dump.ExecContext(r.ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT")

@@ -253,7 +253,7 @@ func (n *sequencer) possibleArrivals(ctx context.Context, origin int64, w *windo
 	}
 	err = n.readAt(ctx, conn, origin, `SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; START TRANSACTION READ ONLY;`+list+`; COMMIT;`+list, collect, collect)
 	if err != nil {
-		discardConn(conn) // it may still read uncommitted rows
+		sqltx.Discard(conn) // it may still read uncommitted rows
 		return nil, err
 	}
 	slices.Sort(arrivals)

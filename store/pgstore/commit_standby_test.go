@@ -152,7 +152,10 @@ func TestACommitThatWaitsForAStandbyIsNotCancelled(t *testing.T) {
 		for _, id := range ids {
 			known, err := sideeffect.NewRecords(pgstore.Inbox{DB: f.observer}).Known(t.Context(), "mail", id)
 			if !errors.Is(err, contract.ErrRecordHeld) {
-				t.Errorf("the record no longer waits for the standby: %t, %v", known, err)
+				t.Fatalf("the record no longer waits for the standby: %t, %v", known, err)
+			}
+			if id == ids[0] && !strings.Contains(err.Error(), "synchronous standby") {
+				t.Errorf("the error does not name the cause: %v", err)
 			}
 		}
 	})

@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
@@ -24,6 +23,9 @@ const tryRecordAllSQL = `WITH try AS MATERIALIZED (
 		SELECT pg_try_advisory_xact_lock(` + recordLockKey + `) AS free, set_config('lock_timeout', '20ms', true)),
 	added AS (` + insertRecordsSQL + ` RETURNING 1)
 	SELECT free, (SELECT count(*) FROM added) FROM try`
+
+// errRecordLocked is not contract.ErrRecordHeld, so that a transaction follows, which names the holder.
+var errRecordLocked = errors.New("another session has the lock of an inbox record")
 
 // AnyRecorded checks the inbox for handlers without a transaction. Applications do not need it.
 func (i Inbox) AnyRecorded(ctx context.Context, consumer string, ids []uuid.UUID) (bool, error) {
@@ -61,7 +63,7 @@ func (i Inbox) queueRecords(batch *pgx.Batch, consumer string, ids []uuid.UUID, 
 		if err := row.Scan(&free, added); err != nil || free {
 			return err
 		}
-		return contract.ErrRecordHeld
+		return errRecordLocked
 	})
 }
 

@@ -4,6 +4,7 @@ package sqltx
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"reflect"
@@ -124,6 +125,11 @@ func run(ctx context.Context, db *sql.DB, prefix string, fn func(*sql.Tx) error)
 		return fmt.Errorf("%scommit: %w", prefix, err)
 	}
 	return nil
+}
+
+// Discard ends a session, so that its settings and locks do not return to the pool. After conn.Close it does nothing.
+func Discard(conn *sql.Conn) {
+	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 }
 
 // Affected turns the results of ExecContext into the number of changed rows.

@@ -13,7 +13,6 @@ import (
 
 // ownBegins says how often a file begins a transaction on PostgreSQL without internal/db/pgtx.
 var ownBegins = map[string]int{
-	"program/internal/database/mysql/records.go":    1, // MySQL
 	"program/internal/database/postgres/session.go": 1, // it locks nothing
 	"program/internal/database/sqlite/sqlite.go":    1, // SQLite
 	"program/internal/fleet/pool.go":                2, // it passes calls on

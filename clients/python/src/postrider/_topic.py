@@ -87,6 +87,7 @@ class Topic[T]:
 
         An item is (key, data), or (key, data, fields) with a dict of the keywords of `enqueue`. The errors are those
         of `enqueue`, and name the index of the bad item. All items are checked before the first is written.
+        After an error of the database, roll back.
         """
         return _sync.enqueue(tx, self._messages(items), schema=self._event.schema)
 

@@ -2,13 +2,14 @@ package mysql
 
 import (
 	"context"
-	"database/sql/driver"
 	"fmt"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/db/mysqllock"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
@@ -23,7 +24,7 @@ func (s *server) Records() *sideeffect.Records {
 func recordsSettings(settings *mysql.Config) *mysql.Config {
 	settings = poolSettings(settings)
 	settings.MultiStatements = true
-	settings.Params["innodb_lock_wait_timeout"] = `IF(@@version LIKE '%MariaDB%', 0, 1)`
+	settings.Params["innodb_lock_wait_timeout"] = mysqllock.ShortestWaitSQL
 	return settings
 }
 
@@ -37,14 +38,17 @@ func (r records) AnyRecorded(ctx context.Context, consumer string, ids []uuid.UU
 		return false, err
 	}
 	defer conn.Close()
-	if _, err = conn.ExecContext(ctx, "BEGIN; "+insertRecordsSQL(consumer, ids)+"; ROLLBACK"); err == nil {
+	if _, err = conn.ExecContext(ctx, checkRecordsSQL(consumer, ids)); err == nil {
 		return false, nil
 	}
 	if _, err := conn.ExecContext(ctx, "ROLLBACK"); err != nil { // the first error has skipped it
-		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // the pool must not get an open transaction
+		sqltx.Discard(conn) // the pool must not get an open transaction
 	}
-	if codeOf(err) == codeDuplicate {
+	switch codeOf(err) {
+	case codeDuplicate:
 		return true, nil
+	case codeLockTimeout:
+		return false, mysqllock.ErrRecordHeld
 	}
 	return false, err
 }
@@ -52,6 +56,12 @@ func (r records) AnyRecorded(ctx context.Context, consumer string, ids []uuid.UU
 func (r records) RecordAll(ctx context.Context, consumer string, ids []uuid.UUID) error {
 	_, err := r.DB.ExecContext(ctx, insertRecordsSQL(consumer, ids))
 	return err
+}
+
+// checkRecordsSQL needs READ COMMITTED. Otherwise, after a duplicate, MySQL would lock the gaps of the earlier rows
+// until the client rolls back, and a frozen client would stop all others.
+func checkRecordsSQL(consumer string, ids []uuid.UUID) string {
+	return "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; BEGIN; " + insertRecordsSQL(consumer, ids) + "; ROLLBACK"
 }
 
 // insertRecordsSQL writes its values in hexadecimal. That takes one round trip, and no character set applies.

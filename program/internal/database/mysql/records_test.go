@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/recordtest"
@@ -44,7 +45,7 @@ func TestRecords(t *testing.T) {
 			readOnly = map[string]string{"tx_read_only": "1"}
 		}
 		recordtest.Run(t, recordtest.Fixture[*sql.Tx]{
-			Store: open("SELECT, INSERT, DELETE", nil), Statements: statements, PerMessage: 4, // BEGIN, INSERT and ROLLBACK; then INSERT
+			Store: open("SELECT, INSERT, DELETE", nil), Statements: statements, PerMessage: 5, // SET TRANSACTION, BEGIN, INSERT and ROLLBACK; then INSERT
 			Hold: func(t *testing.T, id uuid.UUID) func() {
 				tx, err := root.BeginTx(t.Context(), nil)
 				must(tx, err)
@@ -62,10 +63,26 @@ func TestRecords(t *testing.T) {
 			must(tx, err)
 			defer tx.Rollback()
 			must(tx.Exec(`DELETE FROM postrider_inbox WHERE consumer = 'mail'`))
+			before := statements.Load()
 			_, err = sideeffect.NewRecords(open("SELECT, INSERT, DELETE", nil)).Known(t.Context(), "mail", uuid.New())
 			if !errors.Is(err, contract.ErrRecordHeld) {
 				t.Errorf("the error is %v", err)
 			}
+			if n := statements.Load() - before; n != 5 { // the check, and its ROLLBACK again
+				t.Errorf("it took %d statements, so it has waited more than once", n)
+			}
+		})
+
+		t.Run("a client that freezes after a duplicate blocks no other record", func(t *testing.T) {
+			store, ids := open("SELECT, INSERT, DELETE", nil), []uuid.UUID{{1}, {2}, {9}}
+			must(nil, store.RecordAll(t.Context(), "frozen", ids[2:]))
+			frozen, err := store.DB.Conn(t.Context())
+			must(frozen, err)
+			defer sqltx.Discard(frozen)
+			if _, err := frozen.ExecContext(t.Context(), checkRecordsSQL("frozen", ids)); codeOf(err) != codeDuplicate {
+				t.Fatal(err)
+			}
+			must(nil, store.RecordAll(t.Context(), "frozen", []uuid.UUID{{3}}))
 		})
 
 		t.Run("the right to insert is enough", func(t *testing.T) {
