@@ -25,21 +25,22 @@ func TestQueueAway(t *testing.T) {
 	await(t, programs.Patience, &s.broker.changed, "messages flow", func() string { return unless(s.broker.count(s.queue) > 150, "too few") })
 
 	s.proxy.Down()
-	down := time.Now()
 	before := s.proxy.Connects()
-	<-time.After(time.Second)
-	first := s.proxy.Connects() - before
 	placed()
 	load.placeAll(200)
-	<-time.After(time.Until(down.Add(away)))
-	later := s.proxy.Connects() - before - first
-	t.Logf("%d connects in the first second, %d later", first, later)
+	relay.awaitMetric(`postrider_breaker_open{route="default"}`, func(v float64) bool { return v == 1 })
+	opened := time.Now()
+	<-time.After(time.Second)
+	first := s.proxy.Connects() - before
+	<-time.After(time.Until(opened.Add(away)))
+	later, took := s.proxy.Connects()-before-first, time.Since(opened)
+	t.Logf("%d connects until a second after the breaker opened, %d later", first, later)
 	// Everything that was on its way makes three attempts. Then one message
 	// probes, with waits that grow from 0.1 s to 10 s.
 	if most := 3 * 32; first > most {
-		t.Errorf("%d connects in the first second, want at most %d", first, most)
+		t.Errorf("%d connects at first, want at most %d", first, most)
 	}
-	if most := 3 * (5 + int(away/(8*time.Second))); later > most {
+	if most := 3 * (5 + int(took/(8*time.Second))); later > most {
 		t.Errorf("%d connects later, want at most %d", later, most)
 	}
 	if parked := s.parked(); len(parked) != 0 {
