@@ -14,7 +14,7 @@ import (
 
 	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/internal/handler/typed"
 	"github.com/postrider/postrider/outbox"
 )
 

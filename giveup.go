@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/internal/handler/typed"
 )
 
 // Failure says why a message is given up.

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/internal/handler/typed"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )

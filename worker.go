@@ -12,11 +12,11 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/handler/typed"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/internal/typed"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"

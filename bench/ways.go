@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/bench/contender"
 	"github.com/postrider/postrider/bench/debezium"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"

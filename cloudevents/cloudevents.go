@@ -40,7 +40,7 @@ import (
 	"github.com/cloudevents/sdk-go/v2/types"
 
 	"github.com/postrider/postrider/internal/transport/wire"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"

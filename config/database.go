@@ -15,10 +15,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/db/dburl"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/db/pgurl"
-	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/connect/dburl"
+	"github.com/postrider/postrider/internal/connect/login"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/pgurl"
 	"github.com/postrider/postrider/internal/text/clean"
 )
 

@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/connect/login"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/relay"
 )

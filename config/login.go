@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/db/pgurl"
-	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/connect/login"
+	"github.com/postrider/postrider/internal/connect/pgurl"
 )
 
 // BeforeConnect reads the user, the password and the certificates again from the file with

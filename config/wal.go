@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/pgreplication"
+	"github.com/postrider/postrider/internal/postgres/pgreplication"
 )
 
 // MinRetained and MaxRetained are the limits of the setting wal.max_retained. A server

@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/source/wal"
 )
 
 // What this package takes for the name of a slot the stream takes too, and nothing

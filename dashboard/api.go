@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin/adminview"
 )
 
 const apiPrefix = "/api/v1"

@@ -17,11 +17,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/timers"
-	"github.com/postrider/postrider/internal/overview"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/storage/timers"
 )
 
 // A request goes through these files:

@@ -8,7 +8,7 @@ import (
 	"net/http/httptest"
 
 	"github.com/postrider/postrider/dashboard"
-	"github.com/postrider/postrider/store/memstore"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 )
 
 func ExampleNew() {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/admin/overview"
 )
 
 // frontKey is the key of the fleet's Dashboard in the requests that it passes on.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin/adminview"
 )
 
 func TestCommandsBreakOnlyBetweenWords(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
 )

@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/timers"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/relay"
 )
 

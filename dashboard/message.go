@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/stored"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/phrase"
 )

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
 )
 
 // checkNames refuses unknown parameters. A misspelled filter would select too many messages.

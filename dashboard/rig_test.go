@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // These tests need fake time or fake addresses. test/program/dashboard and test/program/browser use real servers.

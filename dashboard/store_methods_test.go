@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/timers"
 )
 
 // hiddenBy says, for each method of a store, why it shows nothing that Config.HidePayloads hides.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/postrider/postrider/store/memstore"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 )
 
 // Without a route, the list also has the discarded unrouted messages, which the status does not count.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
 )
 
 // TimerCount returns how many timers wait.

@@ -9,8 +9,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // remembering is an inbox that notes whose old records it was told to delete.

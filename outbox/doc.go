@@ -31,7 +31,7 @@
 //
 // A broker implements [Publisher] and inbox.Consumer. A store implements [Inserter], relay.Store,
 // inbox.Store and admin.Store. Package conformance tests both. The smallest implementations to
-// read are broker/membroker and store/memstore. The packages under source/ are the relay's
+// read are internal/testkit/membroker and internal/testkit/memstore. The packages under source/ are the relay's
 // readers for PostgreSQL.
 //
 // Applications do not need the optional interfaces of a Publisher ([Resolver], [CallLimiter],

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // An error about invalid headers can be read, however long or many they are.

@@ -6,9 +6,9 @@ import (
 	"log"
 	"testing"
 
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // exampleT stands in for the *testing.T of your test.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 func testReset[Tx any](t *testing.T, s outboxtest.Schema, db any, inserter outbox.Inserter[Tx], store inbox.Store[Tx]) {

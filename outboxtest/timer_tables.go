@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/stored"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/timers"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

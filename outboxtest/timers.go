@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/storage/timers"
 )
 
 // timerClock tells when timers are due for a Worker. As for messages, the time that a test has skipped

@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/vectors"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // A relay decides what happens in each scenario. The Worker, and drain in Node.js and Python, must do the same.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -20,9 +20,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/db/pgurl"
-	"github.com/postrider/postrider/internal/login"
-	"github.com/postrider/postrider/internal/login/tokens"
+	"github.com/postrider/postrider/internal/connect/login"
+	"github.com/postrider/postrider/internal/connect/login/tokens"
+	"github.com/postrider/postrider/internal/connect/pgurl"
 )
 
 // Configure makes each connection that is opened with c, or with a copy of it, get a valid token as

@@ -20,9 +20,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

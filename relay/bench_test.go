@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // counter acknowledges everything, after a while, and tells when it has seen

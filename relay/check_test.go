@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/testkit/membroker"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // checked is a publisher whose destination hangs when it is looked at, then fails, and

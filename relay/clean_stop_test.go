@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // hangingCleaner stops the relay in its first call, and returns only when that call is cancelled.

@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/testkit/membroker"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // The name under which a route is stored may have been freed, and may mean another route now.

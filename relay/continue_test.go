@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/testkit/membroker"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // A route that gets another name begins anew, and says what it sends again; or it

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // startHandlers starts a relay with a handler for each word of names. "new<old" continues old.

@@ -12,12 +12,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/outdated"
+	"github.com/postrider/postrider/internal/storage/outdated"
+	"github.com/postrider/postrider/internal/testkit/membroker"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // unusableStore fails before the relay has started.

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/routenames"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"

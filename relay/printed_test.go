@@ -5,11 +5,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/testkit/membroker"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // Status reads a limited number of messages, and printed ones pile up.

@@ -2,7 +2,7 @@ package relay
 
 import (
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 

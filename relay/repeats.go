@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/relay/internal/incident"
 )

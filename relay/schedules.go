@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/relay/internal/incident"
 	"github.com/postrider/postrider/relay/internal/pacing"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/cron"
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/text/topics"
 )
 

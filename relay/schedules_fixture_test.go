@@ -11,12 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // scheduleFixture is a store that counts the calls for schedules, and a job that records its runs. Fake time begins at midnight, UTC.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/outbox"
 )
 

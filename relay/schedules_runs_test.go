@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/broker/membroker"
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

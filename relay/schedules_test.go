@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 func TestEachTimeRunsOnceWhileRelaysComeAndGo(t *testing.T) {

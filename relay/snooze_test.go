@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/testkit/membroker"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 func TestSnoozeDelaysOnlyItsKeyAndSpendsNoAttempt(t *testing.T) {

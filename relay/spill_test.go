@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/testkit/membroker"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 )
 
 // act applies an operator's action to the route's messages in a state.

@@ -4,15 +4,15 @@ import (
 	"context"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/coverage"
-	"github.com/postrider/postrider/internal/db/schedules"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/storage/timers"
 )
 
 // Store holds the messages. A key always belongs to the same shard. Only one relay at a time reads a shard of a route.
 // This keeps the order of each key. It is safe for concurrent use.
 //
-// Applications get a Store from source/poll (PostgreSQL), mysqlstore, sqlitestore or memstore, and pass it on. Its methods
+// Applications get a Store from internal/postgres/poll (PostgreSQL), mysqlstore, sqlitestore or memstore, and pass it on. Its methods
 // are private to Postrider, and change with each release. A wrapper embeds the Store.
 type Store interface {
 	// Shards returns the number of shards. It is fixed when the store is created.

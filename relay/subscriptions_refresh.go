@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/storage/coverage"
 )
 
 // cursorsPerUpdate is how many cursors one transaction changes.

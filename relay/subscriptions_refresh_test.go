@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/storage/coverage"
 )
 
 // Each case is one rule of renewalRules, for one cursor.

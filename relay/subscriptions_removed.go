@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/text/cmdline"
 )
 

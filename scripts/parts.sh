@@ -21,12 +21,12 @@ part_of() {
 	case ${1#./} in
 	test/clients/lint) echo check ;;
 	test/model* | test/faults/simulation) echo core ;;
-	broker/membroker | broker/webhookbroker | broker/internal/*) echo core ;;
+	broker/webhookbroker) echo core ;;
 	broker/* | test/brokers/* | inbox/dynamoinbox | inbox/redisinbox) echo brokers ;;
-	internal/awsmsg | largepayload | pglogin) echo brokers ;;
+	internal/transport/awsmsg | largepayload | pglogin) echo brokers ;;
 	test/faults/*) echo faults ;;
 	test/clients/* | test/compat* | test/docs | clients/*) echo clients ;;
-	internal/testkit/archtest) echo core ;;
+	internal/testkit/archtest | internal/testkit/mem*) echo core ;;
 	scripts | internal/testkit/* | internal/servers/*) echo clients ;;
 	program* | telemetry | tracing | test/* | examples/* | bench*) echo program ;;
 	*) echo core ;;
@@ -37,9 +37,11 @@ part_of() {
 # `make soak` uses it everywhere. Here it watches the packages of core that start goroutines.
 uses_race_detector() {
 	case ${1#./} in
-	. | relay* | source/* | store/* | inbox | pgrelay) true ;;
-	broker/membroker | broker/webhookbroker | broker/internal/*) true ;;
-	internal/batching | internal/db/inflight | internal/login* | internal/transport/netconn) true ;;
+	. | relay* | store/* | inbox | pgrelay | broker/webhookbroker) true ;;
+	internal/postgres | internal/postgres/poll | internal/postgres/wal) true ;;
+	internal/storage/inflight | internal/storage/sqlstore | internal/storage/sweep) true ;;
+	internal/transport/consume | internal/transport/redrive | internal/transport/waves) true ;;
+	internal/batching | internal/connect/login* | internal/connect/netconn | internal/testkit/mem*) true ;;
 	*) false ;;
 	esac
 }

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/internal/statecount"
 )
 
 // actions run in this order. Before them, half of the messages are sent.

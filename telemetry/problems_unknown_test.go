@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/telemetry"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/source/poll"
+	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

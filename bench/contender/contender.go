@@ -168,7 +168,7 @@ var Backlogs = []Entry{
 
 // Followers are what only follows what commits meanwhile.
 var Followers = []Entry{
-	{"stream", "postrider's stream alone", "source/wal with a follower that counts; tells nothing while it is more than a second late", "", Stream{}},
+	{"stream", "postrider's stream alone", "internal/postgres/wal with a follower that counts; tells nothing while it is more than a second late", "", Stream{}},
 }
 
 // All are the entries of all lists.

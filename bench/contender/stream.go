@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/source"
-	"github.com/postrider/postrider/source/wal"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/eventbridge/types"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/eventbridge"
 	"github.com/aws/aws-sdk-go-v2/service/eventbridge/types"
 
-	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/transport/answer"
-	"github.com/postrider/postrider/internal/transport/netconn"
 )
 
 // codeMeanings are the meanings of Kafka's error codes. They follow from the table in

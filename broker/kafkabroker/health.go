@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/postrider/postrider/broker/internal/consume"
-	"github.com/postrider/postrider/internal/transport/netconn"
+	"github.com/postrider/postrider/internal/connect/netconn"
+	"github.com/postrider/postrider/internal/transport/consume"
 )
 
 // unreachableTimeout is how long all brokers may be unreachable before Publish returns the

@@ -19,10 +19,10 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
-	"github.com/postrider/postrider/broker/internal/msk"
-	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/connect/login"
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
-	"github.com/postrider/postrider/internal/transport/netconn"
+	"github.com/postrider/postrider/internal/transport/msk"
 )
 
 // The values of the parameter sasl for logins with tokens.

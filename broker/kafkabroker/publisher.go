@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/postrider/postrider/broker/internal/waves"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/internal/transport/debezium"
 	"github.com/postrider/postrider/internal/transport/destination"
+	"github.com/postrider/postrider/internal/transport/waves"
 	"github.com/postrider/postrider/outbox"
 )
 

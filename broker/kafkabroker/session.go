@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/transport/consume"
 )
 
 // session is one member of the group. A call of Consume has one session, unless a topic is deleted:

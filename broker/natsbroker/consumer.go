@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/transport/consume"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/postrider/postrider/broker/internal/consume"
+	"github.com/postrider/postrider/internal/transport/consume"
 	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )

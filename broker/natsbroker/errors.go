@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/transport/answer"
-	"github.com/postrider/postrider/internal/transport/netconn"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/postrider/postrider/broker/internal/waves"
 	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/internal/transport/destination"
+	"github.com/postrider/postrider/internal/transport/waves"
 	"github.com/postrider/postrider/outbox"
 )
 

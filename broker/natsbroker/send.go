@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/postrider/postrider/broker/internal/waves"
 	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/waves"
 	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
-	"github.com/postrider/postrider/internal/transport/netconn"
 )
 
 var form = brokerurl.Form{Scheme: "nats", Port: "4222", TLSScheme: "tls", TLSPort: "4222"}

@@ -11,8 +11,8 @@ import (
 
 	"cloud.google.com/go/pubsub/v2"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/transport/consume"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/google/uuid"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/transport/consume"
 	"github.com/postrider/postrider/outbox"
 )
 

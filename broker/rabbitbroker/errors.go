@@ -9,8 +9,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/transport/answer"
-	"github.com/postrider/postrider/internal/transport/netconn"
 	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )

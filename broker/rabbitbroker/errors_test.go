@@ -12,8 +12,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/transport/answer"
-	"github.com/postrider/postrider/internal/transport/netconn"
 )
 
 // What RabbitMQ and the network say. That it is so is seen on a real server in

@@ -10,8 +10,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/postrider/postrider/broker/internal/redrive"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/transport/redrive"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/transport/consume"
 	"github.com/postrider/postrider/outbox"
 )
 

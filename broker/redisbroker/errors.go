@@ -9,8 +9,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/transport/answer"
-	"github.com/postrider/postrider/internal/transport/netconn"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/postrider/postrider/broker/internal/waves"
 	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/internal/transport/destination"
+	"github.com/postrider/postrider/internal/transport/waves"
 	"github.com/postrider/postrider/outbox"
 )
 

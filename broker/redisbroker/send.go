@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/postrider/postrider/broker/internal/waves"
 	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/waves"
 	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )

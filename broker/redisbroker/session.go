@@ -13,9 +13,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/transport/consume"
 )
 
 // session is one call of Consume.

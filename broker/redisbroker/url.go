@@ -9,8 +9,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
-	"github.com/postrider/postrider/internal/transport/netconn"
 )
 
 var form = brokerurl.Form{Scheme: "redis", Port: "6379", TLSScheme: "rediss", TLSPort: "6379"}

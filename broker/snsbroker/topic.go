@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/outbox"
 )
 

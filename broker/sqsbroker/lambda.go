@@ -11,8 +11,8 @@ import (
 	"github.com/aws/aws-lambda-go/events"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/transport/consume"
 )
 
 // Lambda handles the SQS events of an AWS Lambda function. Pass its Handle method to lambda.Start.

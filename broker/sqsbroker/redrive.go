@@ -16,9 +16,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/postrider/postrider/broker/internal/redrive"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
+	"github.com/postrider/postrider/internal/transport/redrive"
 	"github.com/postrider/postrider/outbox"
 )
 

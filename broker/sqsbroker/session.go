@@ -11,10 +11,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
+	"github.com/postrider/postrider/internal/transport/consume"
 	"github.com/postrider/postrider/outbox"
 )
 

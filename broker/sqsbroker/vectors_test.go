@@ -10,9 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/internal/testkit/vectors"
 	"github.com/postrider/postrider/internal/testkit/vectors/samples"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
-	"github.com/postrider/postrider/internal/transport/netconn"
 )
 
 // useProxy sends all requests through the URL's proxy, if it has one. The dialer then connects only

@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/postrider/postrider/broker/internal/waves"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/waves"
 	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )

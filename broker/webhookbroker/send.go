@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/postrider/postrider/broker/internal/waves"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/waves"
 	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/transport/healthcheck"
+	"github.com/postrider/postrider/internal/connect/healthcheck"
 )
 
 // healthCommand is for the health checks of containers, whose image has no

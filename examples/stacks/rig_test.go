@@ -11,8 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/broker/membroker"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"

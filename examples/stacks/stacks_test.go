@@ -19,13 +19,13 @@ import (
 
 	"github.com/postrider/postrider/examples/stacks/ent"
 	"github.com/postrider/postrider/examples/stacks/sqlc"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

@@ -30,7 +30,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // ErrIncomplete is part of the error of a handler that has committed its transaction, and then failed.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/text/storefindings"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
 // Admin returns the store's admin.Store, for operators. It works until Close.

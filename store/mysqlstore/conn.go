@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/postrider/postrider/internal/db/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
 )
 
 // ErrReadOnly means that the server does not accept writes. It is a replica, or the old primary of

@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
 )
 
 // CheckServer returns an error that wraps ErrUnsupported if Postrider does not work on the server.

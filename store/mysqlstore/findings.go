@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/text/storefindings"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // MariaDB shows a row's lock only while somebody waits for it, and relays skip locked rows. So if work

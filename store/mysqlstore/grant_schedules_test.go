@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/vectors"
 	"github.com/postrider/postrider/store/mysqlstore"

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/schedules"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/vectors"
 	"github.com/postrider/postrider/outbox"

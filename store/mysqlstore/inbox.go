@@ -13,9 +13,9 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/mysqllock"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/store/internal/places"
+	"github.com/postrider/postrider/internal/storage/mysqllock"
+	"github.com/postrider/postrider/internal/storage/places"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // Inbox records which messages consumers have handled, in the same transaction as the handler's own

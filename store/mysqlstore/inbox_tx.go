@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 

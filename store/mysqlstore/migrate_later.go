@@ -10,8 +10,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/store/internal/migration"
+	"github.com/postrider/postrider/internal/storage/migration"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // A laterTable is a table that the first migration lacks. Privileges are on single tables, so an owner whose role is

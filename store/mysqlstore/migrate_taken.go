@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/postrider/postrider/store/internal/migration"
+	"github.com/postrider/postrider/internal/storage/migration"
 )
 
 // CREATE TABLE IF NOT EXISTS accepts an application's table with one of our names, and the roles would

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // sequencer moves committed messages from postrider_outbox to the message tables, and gives them

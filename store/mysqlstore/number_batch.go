@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // A pass takes four round trips: begin, list and lock, move, and commit. It joins on the primary key with a

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // eventually reports whether the condition comes true within a minute.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // window is the part of postrider_outbox that can have rows, now or later. Reading only that part

@@ -13,8 +13,8 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // A position belongs to one history. After a crash or a failover, the same numbers can belong to

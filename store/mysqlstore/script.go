@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/store/internal/migration"
+	"github.com/postrider/postrider/internal/storage/migration"
 )
 
 // These parts of a migration use the variables of surveyScript.

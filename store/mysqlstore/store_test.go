@@ -13,9 +13,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/erasure"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // ErrUnsupported means that Postrider cannot provide its guarantees on this kind or version of

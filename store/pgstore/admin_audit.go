@@ -10,10 +10,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage/auditroutes"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/internal/auditroutes"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/backlog"
+	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/internal/backlog"
-	"github.com/postrider/postrider/store/internal/statecount"
 )
 
 // parkedOfStateSQL selects the parked messages p that have the state s.state, on one shard of one

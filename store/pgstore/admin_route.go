@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/routenames"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/routenames"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/unrouted"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
 // scanParkedSQL and scanLogSQL look at up to $5 numbers, after $3 and up to $4. They return

@@ -14,8 +14,8 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/pgtx"
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/handler/sideeffect"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"

@@ -1,9 +1,9 @@
 package pgstore
 
 import (
+	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/reshard"
-	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/postgres/reshard"
 )
 
 // Callers find optional interfaces at run time, so only these assertions catch a changed signature.

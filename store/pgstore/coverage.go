@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/coverage"
-	"github.com/postrider/postrider/internal/db/pgreplication"
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/postgres/pgreplication"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage/coverage"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
 // Doctor runs the queries behind `postrider doctor`: it inspects a server for anything that could

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/postrider/postrider/internal/db/reshard"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/storage/sqltx"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -9,11 +9,11 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/adopted"
-	"github.com/postrider/postrider/internal/db/pgtx"
-	"github.com/postrider/postrider/internal/db/stored"
-	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/erasure"
+	"github.com/postrider/postrider/internal/postgres/adopted"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 const (

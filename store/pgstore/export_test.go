@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/reshard"
+	"github.com/postrider/postrider/internal/postgres/reshard"
 )
 
 // Migrations are the ones of this version.

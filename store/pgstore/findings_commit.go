@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/pgreplication"
-	"github.com/postrider/postrider/internal/text/storefindings"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/postgres/pgreplication"
 )
 
 // commitTriggersSQL describes the trigger of each message table in $1. $2 is the quoted schema. A grant is a statement

@@ -7,9 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/pgtx"
-	"github.com/postrider/postrider/internal/text/storefindings"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
 // pg_restore --clean drops only what its dump has. If that is from before a split, the children and the type that

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/handler/sideeffect"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/recordtest"
 	"github.com/postrider/postrider/store/pgstore"

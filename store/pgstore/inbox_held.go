@@ -8,8 +8,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/text/storefindings"
 )
 
 // An INSERT cannot skip a row that another transaction is inserting, and nobody can see whose row

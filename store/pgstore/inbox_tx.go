@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
 // cancelTimeout limits the request that cancels an abandoned statement.

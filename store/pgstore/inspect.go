@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/internal/text/storefindings"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/outdated"
+	"github.com/postrider/postrider/internal/storage/outdated"
 	"github.com/postrider/postrider/relay"
 )
 

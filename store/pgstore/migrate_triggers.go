@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
 // Each message table and the table of timers have a trigger that runs at commit. Adding it locks the table, and under

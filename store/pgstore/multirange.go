@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/relay"
 )
 

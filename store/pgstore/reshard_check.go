@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/adopted"
-	"github.com/postrider/postrider/internal/db/reshard"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres/adopted"
+	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/reshard"
+	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/db/reshard"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/store/pgstore"
 )

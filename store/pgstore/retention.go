@@ -8,12 +8,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/coverage"
-	"github.com/postrider/postrider/internal/db/pgtx"
-	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/numset"
+	"github.com/postrider/postrider/internal/storage/sweep"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/internal/sweep"
 )
 
 const (

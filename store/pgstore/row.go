@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage/headers"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/internal/headers"
 )
 
 // These constants are the indexes of a message table's columns, in the order that a LogDecoder

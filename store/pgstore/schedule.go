@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -36,7 +36,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/pgreplication"
+	"github.com/postrider/postrider/internal/postgres/pgreplication"
 )
 
 // DefaultSchema is the schema of the tables, unless a setting names another one.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/prove/planted"
+	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
 // Leases of one shard that need the same statement at the same time share it. The shared statement

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/erasure"
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
 )
 
 // Admin lets operators read and change the messages in a file. It implements admin.Store. Errors wrap

@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/text/storefindings"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
 )
 
 // minFree is how many free bytes a disk needs to count as not full.

@@ -10,8 +10,8 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // FileFacts describes a database file. Applications do not need it.

@@ -10,7 +10,7 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
 )
 
 // database implements sqlstore.Database.

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/sqltx"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 

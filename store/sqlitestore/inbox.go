@@ -9,9 +9,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/store/internal/places"
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/storage/places"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // Inbox records which messages consumers have handled, in the same transaction as the handler's own

@@ -7,7 +7,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // librarySQL returns a text that tells the SQLite libraries of a process apart. It has the release,

@@ -13,8 +13,8 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/store/internal/migration"
+	"github.com/postrider/postrider/internal/storage/migration"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
 // DefaultShards is the number of shards of a new store if Options.Shards is 0.

@@ -11,7 +11,7 @@ import (
 
 	_ "modernc.org/sqlite" // driver "sqlite"
 
-	"github.com/postrider/postrider/store/internal/sqlstore"
+	"github.com/postrider/postrider/internal/storage/sqlstore"
 )
 
 // Options are the settings of a Store. The zero value is ready to use.

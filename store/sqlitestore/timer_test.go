@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/storage/sqltx"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/testkit/timertest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"

@@ -9,7 +9,7 @@ import (
 	"io/fs"
 	"sync"
 
-	"github.com/postrider/postrider/store/internal/migration"
+	"github.com/postrider/postrider/internal/storage/migration"
 )
 
 //go:embed migrations/*.sql

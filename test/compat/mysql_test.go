@@ -11,8 +11,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"

@@ -3,7 +3,7 @@ package compat
 import (
 	"testing"
 
-	"github.com/postrider/postrider/internal/db/routenames"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
 	"github.com/postrider/postrider/test/internal/programs"

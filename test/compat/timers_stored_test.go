@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // columnsSQL lists the tables of each dialect with their columns.

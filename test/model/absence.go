@@ -45,7 +45,7 @@ func (m *model) mayDie(s *state) bool {
 	return (!s.hides || m.is(HiddenIsDead)) && (!m.subscribed(s) || m.is(CopiedIsDead))
 }
 
-// dying is someLookDead in source/poll: it reports whether numbers are dead if a
+// dying is someLookDead in internal/postgres/poll: it reports whether numbers are dead if a
 // statement with this snapshot did not find them although it saw everything.
 func (m *model) dying(l *lease, seen snapshot) bool {
 	for i := range l.groups[:l.ngroups] {

@@ -1,6 +1,6 @@
 package model
 
-// This file is source/poll: how a lease's Receive reads the log.
+// This file is internal/postgres/poll: how a lease's Receive reads the log.
 
 // dead reports whether the numbers that a statement with this snapshot did not
 // find can never appear.
@@ -49,7 +49,7 @@ func (l *lease) found(numbers set) {
 	}
 }
 
-// probed is recordProbe in source/poll: it takes note that a statement with this
+// probed is recordProbe in internal/postgres/poll: it takes note that a statement with this
 // snapshot looked for every number and that what it found was removed.
 func (m *model) probed(l *lease, seen snapshot) {
 	kept := l.groups[:0]
@@ -364,7 +364,7 @@ func (m *model) handOut(s *state, i int, rows set, c call) {
 	})
 }
 
-// askLocks is checkWriters in source/poll: it gives up waiting for transactions that
+// askLocks is checkWriters in internal/postgres/poll: it gives up waiting for transactions that
 // never wrote to the log. A writer holds the lock of its INSERT from before it draws
 // its first number.
 func (m *model) askLocks(s *state, i int) {

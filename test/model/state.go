@@ -189,7 +189,7 @@ func (l *list) numbers() set {
 	return s
 }
 
-// lease is one relay with the lease that it has, if any: what source/poll's
+// lease is one relay with the lease that it has, if any: what internal/postgres/poll's
 // lease, relay's session and pgstore's Cursor keep in memory.
 type lease struct {
 	phase  phase
@@ -197,7 +197,7 @@ type lease struct {
 	onCopy bool // Acquire ran on the copy
 	polled bool // kept for one mistake alone
 
-	// source/poll
+	// internal/postgres/poll
 	pos, tail uint8
 	held      set // read and not settled
 	parkedOut set // parked messages handed out

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
-	"github.com/postrider/postrider/broker/internal/msk"
-	"github.com/postrider/postrider/internal/login/awskeys"
+	"github.com/postrider/postrider/internal/connect/login/awskeys"
+	"github.com/postrider/postrider/internal/transport/msk"
 )
 
 func init() {

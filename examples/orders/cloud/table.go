@@ -10,10 +10,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 
-	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
 )
 
-// DynamoDB returns a client that loses no answers; internal/awsmsg/httpclient.go says how one
+// DynamoDB returns a client that loses no answers; internal/transport/awsmsg/httpclient.go says how one
 // could. (The clients of SQS and SNS are the brokers' business.)
 func DynamoDB(cfg aws.Config) *dynamodb.Client {
 	return dynamodb.NewFromConfig(cfg, func(o *dynamodb.Options) { o.HTTPClient = awsmsg.WrapHTTPClient(o.HTTPClient) })

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

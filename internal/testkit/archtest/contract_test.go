@@ -18,7 +18,7 @@ const (
 )
 
 // resolvers are the packages that must not ask a store what it can do.
-var resolvers = []string{"relay", "admin", "dashboard", "internal/erasure"}
+var resolvers = []string{"relay", "internal/admin", "dashboard", "internal/admin/erasure"}
 
 // assertions are the only types that these packages assert outside relay/publisher_capabilities.go. No store has them.
 var assertions = map[string][]string{
@@ -40,7 +40,7 @@ func TestNoHiddenContracts(t *testing.T) {
 			name := p.Path + "/" + filepath.Base(path)
 			permitted := map[string]bool{
 				lookup:    !slices.Contains(resolvers, p.Path) || name == "relay/publisher_capabilities.go",
-				anonymous: name == "internal/wrap/wrap.go", // Unwrap
+				anonymous: name == "internal/transport/wrap/wrap.go", // Unwrap
 			}
 			for _, construct := range constructs(t, path, nil, assertions[p.Path]...) {
 				if found++; !permitted[construct] {

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// ownBegins says how often a file begins a transaction on PostgreSQL without internal/db/pgtx.
+// ownBegins says how often a file begins a transaction on PostgreSQL without internal/postgres/pgtx.
 var ownBegins = map[string]int{
 	"program/internal/database/postgres/session.go": 1, // it locks nothing
 	"program/internal/database/sqlite/sqlite.go":    1, // SQLite
@@ -29,7 +29,7 @@ func TestTransactionsBeginInPgtx(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	notProduct := []string{"internal/db/pgtx", "internal/testkit/pgtest", "internal/servers/pgserver", "program/internal/prove", "bench", "examples", "test"}
+	notProduct := []string{"internal/postgres/pgtx", "internal/testkit/pgtest", "internal/servers/pgserver", "program/internal/prove", "bench", "examples", "test"}
 	found := map[string]int{}
 	for _, p := range packages {
 		usesPostgres := slices.ContainsFunc(p.Imports, func(i string) bool { return strings.Contains(i, "/pgx/") || strings.HasSuffix(i, "/pgstore") })
@@ -44,7 +44,7 @@ func TestTransactionsBeginInPgtx(t *testing.T) {
 			}
 			name := p.Path + "/" + filepath.Base(path)
 			if found[name] = begins(file); found[name] > ownBegins[name] {
-				t.Errorf("%s begins a transaction itself: use internal/db/pgtx", name)
+				t.Errorf("%s begins a transaction itself: use internal/postgres/pgtx", name)
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 )
 
 // Example is a Status with a problem. Each has routes of its own, so several can be merged.

@@ -3,8 +3,8 @@ package findings
 import (
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/schedules"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/schedules"
 )
 
 var nightly = schedules.Times{Cron: "0 3 * * *", TimeZone: "Europe/Berlin"}

@@ -5,9 +5,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/timers"
-	"github.com/postrider/postrider/internal/text/storefindings"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/storage/timers"
 )
 
 var timer = admin.Item{ID: uuid.MustParse("019ad2a8-5c00-7000-8000-000000004711"), Topic: "orders", Key: "4711", Type: "payment.overdue"}

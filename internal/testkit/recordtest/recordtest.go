@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/handler/sideeffect"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -1,4 +1,4 @@
-// Package timertest checks a store's timers against outbox.Scheduler and the contract in internal/db/timers.
+// Package timertest checks a store's timers against outbox.Scheduler and the contract in internal/storage/timers.
 // The database must have the clock of the test.
 package timertest
 
@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

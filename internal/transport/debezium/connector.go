@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/pgreplication"
+	"github.com/postrider/postrider/internal/postgres/pgreplication"
 	"github.com/postrider/postrider/internal/text/clean"
 )
 

@@ -1,6 +1,6 @@
 // Package wire converts messages for brokers that carry any bytes and named values: the headers
 // of Kafka, NATS and AMQP, and the fields of a Redis stream. SQS and SNS carry only text and
-// ten values, so they use internal/awsmsg.
+// ten values, so they use internal/transport/awsmsg.
 //
 // The payload is the body, byte for byte. Everything else is in values, with the same names as
 // on SQS:

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/transport/debezium"
 )
 

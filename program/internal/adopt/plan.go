@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/adopted"
-	"github.com/postrider/postrider/internal/db/routenames"
+	"github.com/postrider/postrider/internal/postgres/adopted"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/text/syntax"
 	"github.com/postrider/postrider/internal/transport/debezium"
 	"github.com/postrider/postrider/store/pgstore"

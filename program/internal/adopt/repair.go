@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 

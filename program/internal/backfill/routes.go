@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/internal/transport/scheme"

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/db/captured"
+	"github.com/postrider/postrider/internal/postgres/captured"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/display"

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
 // settingsSQL makes the text of a key the same in every session. It also keeps each page on the

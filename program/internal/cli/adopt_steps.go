@@ -7,9 +7,9 @@ import (
 	"io"
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/adopted"
-	"github.com/postrider/postrider/internal/db/pgtx"
-	"github.com/postrider/postrider/internal/db/routenames"
+	"github.com/postrider/postrider/internal/postgres/adopted"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/adopt"
 	"github.com/postrider/postrider/program/internal/display"

@@ -10,11 +10,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/timers"
-	"github.com/postrider/postrider/internal/erasure"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/admin/erasure"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/program/internal/advice"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/tail"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/transport/healthcheck"
+	"github.com/postrider/postrider/internal/connect/healthcheck"
 	"github.com/postrider/postrider/program/internal/advice"
 )
 

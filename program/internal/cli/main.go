@@ -17,7 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/display"

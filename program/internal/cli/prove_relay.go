@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/postrider/postrider/internal/transport/netconn"
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database/mysql"
 	"github.com/postrider/postrider/program/internal/database/postgres"

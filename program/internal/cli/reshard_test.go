@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/db/reshard"
+	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 

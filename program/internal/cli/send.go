@@ -18,7 +18,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"

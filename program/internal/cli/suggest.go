@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/display"

@@ -12,10 +12,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/stored"
-	"github.com/postrider/postrider/internal/overview"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/admin/overview"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -1,8 +1,8 @@
 package display
 
 import (
-	"github.com/postrider/postrider/internal/overview"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/admin/overview"
 )
 
 // The verdicts with which lines begin. A terminal shows them in colour.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/findings"
 	"github.com/postrider/postrider/outbox"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/display"
 	"github.com/postrider/postrider/store/pgstore"

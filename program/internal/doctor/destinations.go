@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/display"
 )

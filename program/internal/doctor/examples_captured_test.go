@@ -1,6 +1,6 @@
 package doctor
 
-import "github.com/postrider/postrider/admin"
+import "github.com/postrider/postrider/internal/admin"
 
 func capturedExamples() []example {
 	return []example{{onPostgres, "captured", func(f *facts) {

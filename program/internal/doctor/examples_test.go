@@ -10,9 +10,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/adopt"
 	"github.com/postrider/postrider/store/sqlitestore"

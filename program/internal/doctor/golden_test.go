@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/testkit/findings"
-	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/program/internal/display"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/internal/text/storefindings"
 	"github.com/postrider/postrider/program/internal/display"
 )
 

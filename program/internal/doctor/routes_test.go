@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 )
 
 // Settings that add a topic only get a warning before their deployment. Afterwards, starting a relay

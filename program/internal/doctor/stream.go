@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/pgreplication"
+	"github.com/postrider/postrider/internal/postgres/pgreplication"
+	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/display"
-	"github.com/postrider/postrider/source/wal"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

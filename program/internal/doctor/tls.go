@@ -4,9 +4,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/dburl"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/db/pgurl"
+	"github.com/postrider/postrider/internal/connect/dburl"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/pgurl"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/internal/text/storefindings"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

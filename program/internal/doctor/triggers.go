@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/adopted"
-	"github.com/postrider/postrider/internal/text/adminview"
+	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/adopt"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/inbox/redisinbox"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 func isRedis(scheme string) bool { return scheme == "redis" || scheme == "rediss" }

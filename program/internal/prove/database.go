@@ -16,8 +16,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/prove/history"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/connect/login"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/prove/history"
 	"github.com/postrider/postrider/program/internal/prove/link"
 )

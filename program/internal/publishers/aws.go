@@ -22,9 +22,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/connect/login"
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/internal/transport/netconn"
 	"github.com/postrider/postrider/internal/transport/scheme"
 	"github.com/postrider/postrider/largepayload"
 	"github.com/postrider/postrider/outbox"

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"

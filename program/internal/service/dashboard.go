@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/dashboard"
-	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/connect/login"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"

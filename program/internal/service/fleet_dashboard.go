@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"

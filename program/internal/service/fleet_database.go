@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/connect/login"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"

@@ -5,8 +5,8 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/program/internal/display"
 )
 

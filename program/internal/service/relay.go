@@ -17,8 +17,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/connect/login"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"

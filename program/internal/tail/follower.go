@@ -11,9 +11,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/display"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 

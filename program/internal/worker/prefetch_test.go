@@ -15,13 +15,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/handler/sideeffect"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/telemetry"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/dburl"
+	"github.com/postrider/postrider/internal/connect/dburl"
 )
 
 // tlsOptions are the parent's TLS settings. Certificates and the key are PEM text.

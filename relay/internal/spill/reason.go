@@ -3,7 +3,7 @@ package spill
 import (
 	"strings"
 
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 

@@ -20,11 +20,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/examples/orders/cloud"
 	"github.com/postrider/postrider/inbox/dynamoinbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/test/internal/awsrig"
 )
 

@@ -18,9 +18,9 @@ import (
 
 	"github.com/postrider/postrider/broker/eventbridgebroker"
 	"github.com/postrider/postrider/broker/sqsbroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/brokertest"

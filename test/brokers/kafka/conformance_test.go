@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/postrider/postrider/broker/kafkabroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 )
 

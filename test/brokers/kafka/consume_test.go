@@ -19,8 +19,8 @@ import (
 
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 )

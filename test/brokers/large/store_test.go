@@ -18,13 +18,13 @@ import (
 
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/testkit/conformance"
+	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/largepayload"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )

@@ -7,8 +7,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/postrider/postrider/broker/rabbitbroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )
 

@@ -10,9 +10,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/postrider/postrider/broker/rabbitbroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/examples/orders/fanout"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/rabbitserver"

@@ -7,8 +7,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/postrider/postrider/broker/redisbroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/broker/redisbroker"
-	"github.com/postrider/postrider/conformance"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/redisbroker"
-	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/redisserver"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/broker/snsbroker"
-	"github.com/postrider/postrider/conformance"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/test/internal/awsrig"
 )
 

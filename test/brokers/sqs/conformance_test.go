@@ -10,9 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/postrider/postrider/broker/sqsbroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )

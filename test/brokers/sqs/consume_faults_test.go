@@ -17,8 +17,8 @@ import (
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/postrider/postrider/broker/sqsbroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )

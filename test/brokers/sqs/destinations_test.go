@@ -10,9 +10,9 @@ import (
 
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/memstore"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )
 

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/broker/membroker"
-	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/httpinbox"
+	"github.com/postrider/postrider/internal/testkit/conformance"
+	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/certs"

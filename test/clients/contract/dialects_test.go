@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 

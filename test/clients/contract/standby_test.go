@@ -5,8 +5,8 @@ package contract
 import (
 	"testing"
 
+	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/internal/text/storefindings"
 )
 
 // Ending the session would make a commit visible that no standby has.

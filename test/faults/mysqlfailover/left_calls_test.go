@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"

@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/db/reshard"
+	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )

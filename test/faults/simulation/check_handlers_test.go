@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 )
 
 // handlerCalls checks the batches that a handler has got a message in, and what it was told about the message.

@@ -3,7 +3,7 @@ package simulation
 import (
 	"slices"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 )
 
 // longestIdle is how long a healthy message may wait for a relay that has a free call.

@@ -3,7 +3,7 @@ package simulation
 import (
 	"context"
 
-	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/storage/coverage"
 )
 
 // tables is the store's coverage, with the faults of the process's connection.

@@ -3,7 +3,7 @@ package simulation
 import (
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/schedules"
-	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/relay"
 )
 

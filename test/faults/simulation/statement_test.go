@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/relay"
 )

@@ -26,8 +26,8 @@ import (
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
-	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )

@@ -22,13 +22,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"

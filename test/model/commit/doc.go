@@ -13,7 +13,7 @@
 // has only the old numbers.
 //
 // One relay polls the tail, reads pages that may be full, looks for its gaps, and gives up dead ones.
-// It may follow the stream at any time, and joins it as source/poll/feed.go does. Polls go on beside
+// It may follow the stream at any time, and joins it as internal/postgres/poll/feed.go does. Polls go on beside
 // the stream. The stream may lag or break. At a notice, the relay drops its queue and leaves.
 //
 // # What is checked

@@ -15,7 +15,7 @@ type instance struct {
 	scripts   string
 	streaming bool
 	// large makes the stream hand over a transaction's rows before it has decoded the transaction's end.
-	// source/wal does so from 1,000 rows or 1 MiB on.
+	// internal/postgres/wal does so from 1,000 rows or 1 MiB on.
 	large bool
 	// reinsert moves by DELETE and INSERT, so the stream has the old and the new numbers.
 	reinsert bool

@@ -1,6 +1,6 @@
 package commit
 
-// poll adds the steps of source/poll that need no stream.
+// poll adds the steps of internal/postgres/poll that need no stream.
 func (a actor) poll() {
 	a.does("polls the tail", func(s *step) {
 		r := &s.relay
@@ -76,7 +76,7 @@ func (p *protocol) handOut(s *step, number uint8, m message) {
 	}
 }
 
-// follow adds the steps of source/poll/feed.go.
+// follow adds the steps of internal/postgres/poll/feed.go.
 func (a actor) follow() {
 	switch r := a.from.relay; r.feed {
 	case polling:
@@ -102,7 +102,7 @@ func (a actor) follow() {
 	}
 }
 
-// decode adds the steps of source/wal.
+// decode adds the steps of internal/postgres/wal.
 func (a actor) decode() {
 	a.may("breaks", func(s *step) { s.relay.unfollow() })
 	switch {

@@ -1,5 +1,5 @@
 // Package topics is a model of how a route changes its topics while relays come and go.
-// internal/db/coverage describes the protocol. The tests visit every state. Each rule has a
+// internal/storage/coverage describes the protocol. The tests visit every state. Each rule has a
 // planted mistake, which shows that the rule is needed.
 //
 // # What is in it

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )

@@ -3,7 +3,7 @@ package advice_test
 import (
 	"testing"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 )

@@ -1,6 +1,6 @@
 package advice_test
 
-import "github.com/postrider/postrider/internal/text/storefindings"
+import "github.com/postrider/postrider/internal/admin/storefindings"
 
 // afterCapture captures a partitioned table, and then runs a statement.
 func afterCapture(statement string) func(*fixture) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/testkit/findings"
-	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/store/sqlitestore"
 	"github.com/postrider/postrider/test/internal/incident"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/test/internal/incident"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )

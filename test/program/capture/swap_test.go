@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/source/poll"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/internal/text/adminview"
 )
 
 // diagnosis is what doctor --json prints.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/incident"

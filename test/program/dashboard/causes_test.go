@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/incident"
 	"github.com/postrider/postrider/test/internal/programs"

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/dashboard"
-	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/incident"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"sigs.k8s.io/yaml"
 
-	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/findings"
 	"github.com/postrider/postrider/telemetry"
 	"github.com/postrider/postrider/test/internal/programs"

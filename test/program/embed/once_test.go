@@ -16,14 +16,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 	"github.com/postrider/postrider/test/internal/programs"

@@ -19,10 +19,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/redisinbox"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"

@@ -13,9 +13,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/login/tokens"
-	"github.com/postrider/postrider/internal/transport/netconn"
+	"github.com/postrider/postrider/internal/connect/login/tokens"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/program/internal/advice"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/db/mysqllock"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/handler/sideeffect"
+	"github.com/postrider/postrider/internal/storage/mysqllock"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 

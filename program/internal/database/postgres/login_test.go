@@ -16,10 +16,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"github.com/postrider/postrider/internal/login"
-	"github.com/postrider/postrider/internal/login/tokens"
+	"github.com/postrider/postrider/internal/connect/login"
+	"github.com/postrider/postrider/internal/connect/login/tokens"
+	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/internal/transport/netconn"
 	"github.com/postrider/postrider/pglogin"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/program/internal/advice"
-	"github.com/postrider/postrider/source/wal"
 	"github.com/postrider/postrider/telemetry"
 )
 

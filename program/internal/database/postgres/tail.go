@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/pgtx"
-	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/tail"
 	"github.com/postrider/postrider/store/pgstore"

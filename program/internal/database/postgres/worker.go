@@ -7,8 +7,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/pginbox"
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/handler/sideeffect"
+	"github.com/postrider/postrider/internal/postgres/pginbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/store/pgstore"
 )

@@ -8,7 +8,7 @@ import (
 
 	driver "modernc.org/sqlite"
 
-	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/handler/sideeffect"
 	"github.com/postrider/postrider/internal/testkit/recordtest"
 	"github.com/postrider/postrider/store/sqlitestore"
 )

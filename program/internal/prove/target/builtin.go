@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/postrider/postrider/internal/transport/netconn"
+	"github.com/postrider/postrider/internal/connect/netconn"
 )
 
 // BuiltIn starts a stand-in for a broker, on loopback. Relays publish to stdout:, and Output posts

@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
 )
 
 // CreateSQS creates a FIFO queue. A standard queue keeps no order that could be checked.

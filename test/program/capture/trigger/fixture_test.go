@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/db/captured"
+	"github.com/postrider/postrider/internal/postgres/captured"
 	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/store/pgstore"

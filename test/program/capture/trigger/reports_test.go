@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/source/poll"
+	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
