@@ -49,7 +49,7 @@ type Config struct {
 	// WAL configures the stream of the write-ahead log.
 	WAL WAL
 	// Lease is the lease duration: how long another relay waits before it takes over from a relay
-	// that has crashed. The default is relay.DefaultLease, 15 s.
+	// that has crashed. The default is defaults.Lease, 15 s.
 	Lease time.Duration
 	// MaxPollInterval is the longest pause between two polls; see relay.Config. The default is 250 ms,
 	// and 1 s in a fleet.
@@ -114,7 +114,7 @@ type Log struct {
 type Route struct {
 	// Name must stay the same, because the route's position is stored under it.
 	Name string
-	// Topics are patterns, as relay.Matcher accepts them.
+	// Topics are patterns, as topics.Matcher accepts them.
 	Topics    []string
 	To        Destination
 	Start     string // "beginning" or "now"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -236,7 +237,7 @@ func TestSubstitutionHappensAfterParsing(t *testing.T) {
 		t.Errorf("got %q, %d", c.Database.Path, c.Limits.Connections)
 	}
 	c = load(t, "database: sqlite:${P}\n", "P="+hostile)
-	if c.Database.Path != hostile || c.Lease != relay.DefaultLease || len(c.Routes) != 0 {
+	if c.Database.Path != hostile || c.Lease != defaults.Lease || len(c.Routes) != 0 {
 		t.Errorf("the value became structure: %+v", c)
 	}
 	c = load(t, "database: sqlite:a$$b$${C}$d$\n")

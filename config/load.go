@@ -16,8 +16,8 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/connect/login"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/relay"
 )
 
 // scalars lists the settings that exist as a flag, as a variable and as a key of the file.
@@ -43,8 +43,8 @@ func Load(in Input) (*Config, error) {
 		l.env[name] = text
 	}
 	c := &Config{
-		Schema: DefaultSchema, Source: "auto", WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: relay.DefaultLease, HTTP: DefaultHTTP,
-		Limits: Limits{InFlightBytes: relay.DefaultInFlightBytes, InFlightMessages: relay.DefaultInFlightMessages, ParkedPending: relay.DefaultParkedPending, Connections: DefaultConnections},
+		Schema: DefaultSchema, Source: "auto", WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: defaults.Lease, HTTP: DefaultHTTP,
+		Limits: Limits{InFlightBytes: defaults.InFlightBytes, InFlightMessages: defaults.InFlightMessages, ParkedPending: defaults.ParkedPending, Connections: DefaultConnections},
 		Log:    Log{Format: "text", Level: "info"},
 	}
 	l.remember(c)
@@ -69,7 +69,7 @@ func Load(in Input) (*Config, error) {
 	leaseAt := value{}
 	if v, ok := l.pick("lease"); ok {
 		leaseAt = v
-		c.Lease = l.duration(v, relay.DefaultLease, MinLease, MaxLease)
+		c.Lease = l.duration(v, defaults.Lease, MinLease, MaxLease)
 	}
 	if v, ok := l.pick("http"); ok {
 		c.HTTPSet, c.HTTP = true, l.http(v, DefaultHTTP, ", or off")
@@ -82,7 +82,7 @@ func Load(in Input) (*Config, error) {
 		c.Limits.InFlightMessages = l.int(v, c.Limits.InFlightMessages, 1, 1_000_000)
 	}
 	if v, ok := l.pick("limits.parked_pending"); ok {
-		c.ParkedPendingSet, c.Limits.ParkedPending = true, l.int(v, relay.DefaultParkedPending, 1, 100_000_000)
+		c.ParkedPendingSet, c.Limits.ParkedPending = true, l.int(v, defaults.ParkedPending, 1, 100_000_000)
 	}
 	if v, ok := l.pick("limits.connections"); ok {
 		c.Limits.Connections = l.int(v, c.Limits.Connections, 2, 1000)

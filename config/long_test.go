@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 )
 
 // However much is wrong, or how long it is, the error can be read: it says where, what
@@ -21,8 +21,8 @@ func TestAnErrorStaysShort(t *testing.T) {
 		yaml string
 		want []string
 	}{
-		"many aliases": {aliases(20_000), []string{"postrider.yaml:2:1: routes: are 20000", fmt.Sprint("at most ", relay.MaxRoutes), "several relays"}},
-		"many routes":  {aliases(relay.MaxRoutes), []string{"postrider.yaml:2:13: routes[0].name: ", "letters", " more"}},
+		"many aliases": {aliases(20_000), []string{"postrider.yaml:2:1: routes: are 20000", fmt.Sprint("at most ", defaults.MaxRoutes), "several relays"}},
+		"many routes":  {aliases(defaults.MaxRoutes), []string{"postrider.yaml:2:13: routes[0].name: ", "letters", " more"}},
 		"long key":     {long + ": 1\n", []string{"postrider.yaml:1:1: unknown setting", "valid here"}},
 		"long value":   {"lease: " + long + "\n", []string{"postrider.yaml:1:8: lease: ", "15s"}},
 		"long name":    {"routes: [{name: " + long + ", topics: [orders], to: sqs://q}]\n", []string{"postrider.yaml:1:17: routes[0].name: ", "up to 63 letters"}},

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/relay"
 )
@@ -18,7 +19,7 @@ const maxRetention = 100 * 365 * 24 * time.Hour
 // retention reads how long messages are kept. "0s" means until no route needs them. The
 // relay uses the shortest duration for this.
 func (l *loader) retention() (keep relay.Retention, set bool) {
-	keep = relay.Retention{Sent: relay.DefaultRetentionSent, Failed: relay.Keep}
+	keep = relay.Retention{Sent: defaults.RetentionSent, Failed: relay.Keep}
 	const zero = "0s for no longer than needed"
 	v, set := l.pick("retention.sent")
 	if set {

@@ -13,8 +13,10 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/syntax"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/internal/transport/scheme"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -50,8 +52,8 @@ func (l *loader) routes(c *Config, leaseAt value) {
 		}
 		l.checkRoute(to, &rt)
 		c.Routes = []Route{rt}
-	case l.list != nil && (l.in.Routes || l.in.CheckRoute != nil) && resolve(l.list).Kind == yaml.SequenceNode && len(resolve(l.list).Content) > relay.MaxRoutes:
-		l.problems.add(l.tree.at(l.list), "routes", fmt.Sprintf("are %d, but a relay serves at most %d", len(resolve(l.list).Content), relay.MaxRoutes),
+	case l.list != nil && (l.in.Routes || l.in.CheckRoute != nil) && resolve(l.list).Kind == yaml.SequenceNode && len(resolve(l.list).Content) > defaults.MaxRoutes:
+		l.problems.add(l.tree.at(l.list), "routes", fmt.Sprintf("are %d, but a relay serves at most %d", len(resolve(l.list).Content), defaults.MaxRoutes),
 			"let several relays serve a part each, or use fewer routes with more topics: with {topic} in its destination a route sends each to its own")
 	case l.list != nil:
 		l.tree.sequence(l.list, "routes", "routes that start with \"- name: …\"", func(n *yaml.Node, setting string) {
@@ -67,10 +69,10 @@ func newRoute(at string) Route {
 	return Route{
 		Start: string(relay.StartBeginning), Order: string(relay.OrderKey), Encoding: "raw", OnFailure: string(relay.Hold),
 		Retry: Retry{
-			MaxAttempts: relay.DefaultMaxAttempts, Initial: relay.DefaultRetryInitial, Factor: relay.DefaultRetryFactor,
-			Max: relay.DefaultRetryMax, Jitter: relay.DefaultRetryJitter,
+			MaxAttempts: defaults.MaxAttempts, Initial: defaults.RetryInitial, Factor: defaults.RetryFactor,
+			Max: defaults.RetryMax, Jitter: defaults.RetryJitter,
 		},
-		InboxRetention: relay.Keep, Concurrency: relay.DefaultConcurrency, At: at,
+		InboxRetention: relay.Keep, Concurrency: defaults.Concurrency, At: at,
 	}
 }
 
@@ -89,14 +91,14 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 	consumers := func() {} // they take a default from the route, so they are read last
 	retry := []field{
 		set("max_attempts", func(v value) {
-			rt.MaxAttemptsSet, rt.Retry.MaxAttempts = true, l.int(v, relay.DefaultMaxAttempts, 1, 1_000_000)
+			rt.MaxAttemptsSet, rt.Retry.MaxAttempts = true, l.int(v, defaults.MaxAttempts, 1, 1_000_000)
 		}),
 		set("initial", func(v value) {
-			rt.Retry.Initial = l.duration(v, relay.DefaultRetryInitial, time.Millisecond, 24*time.Hour)
+			rt.Retry.Initial = l.duration(v, defaults.RetryInitial, time.Millisecond, 24*time.Hour)
 		}),
-		set("factor", func(v value) { rt.Retry.Factor = l.float(v, relay.DefaultRetryFactor, 1, 100) }),
+		set("factor", func(v value) { rt.Retry.Factor = l.float(v, defaults.RetryFactor, 1, 100) }),
 		set("max", func(value) {}), // its default depends on initial
-		set("jitter", func(v value) { rt.Retry.Jitter = l.float(v, relay.DefaultRetryJitter, 0, 1) }),
+		set("jitter", func(v value) { rt.Retry.Jitter = l.float(v, defaults.RetryJitter, 0, 1) }),
 	}
 	f.mapping(n, setting, []field{
 		set("name", func(v value) { rt.Name = l.routeName(v) }),
@@ -134,7 +136,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		set("total_rate", func(v value) { rt.TotalRate = l.float(v, 0, 0, 1e9) }),
 		set("receipts", func(v value) { rt.Receipts = l.bool(v) }),
 		set("delete_printed", func(v value) { rt.DeletePrinted = l.bool(v) }),
-		set("concurrency", func(v value) { rt.Concurrency = l.int(v, relay.DefaultConcurrency, 1, 1024) }),
+		set("concurrency", func(v value) { rt.Concurrency = l.int(v, defaults.Concurrency, 1, 1024) }),
 		set("publish_timeout", func(v value) {
 			rt.PublishTimeout = l.duration(v, lease/2, 10*time.Millisecond, MaxLease)
 		}),
@@ -316,7 +318,7 @@ func (l *loader) topic(v value) string {
 	case strings.HasSuffix(t, ".#") || strings.HasSuffix(t, ".>") || t == "#" || t == ">":
 		l.bad(v, quote(v.shown)+" is another system's pattern", patterns)
 	default:
-		if _, err := relay.Matcher([]string{t}); err != nil {
+		if _, err := topics.Matcher([]string{t}); err != nil {
 			l.bad(v, quote(v.shown)+" is not a pattern", patterns)
 		}
 	}

@@ -7,19 +7,19 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 func TestPagesShowBacklogsAndDueTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, store := t.Context(), memstore.New(memstore.Options{Shards: 1})
-		_, acquireErr := store.Acquire(ctx, relay.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
-		_, joinErr := store.Look(ctx, relay.Member{Owner: "o", Routes: []string{"r"}}, time.Hour)
-		report := relay.Report{Traffic: []relay.Traffic{{Route: "r", To: "sqs://q"}}, Backlogs: []relay.Backlog{{
+		_, acquireErr := store.Acquire(ctx, storage.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
+		_, joinErr := store.Look(ctx, storage.Member{Owner: "o", Routes: []string{"r"}}, time.Hour)
+		report := storage.Report{Traffic: []storage.Traffic{{Route: "r", To: "sqs://q"}}, Backlogs: []storage.Backlog{{
 			Route: "r", LimitReached: true,
-			Keys: []relay.BacklogEntry{{Name: "<i>hot", Messages: 500}}, Tenants: []relay.BacklogEntry{{Name: "acme", Messages: 700}, {Messages: 100}},
+			Keys: []storage.BacklogEntry{{Name: "<i>hot", Messages: 500}}, Tenants: []storage.BacklogEntry{{Name: "acme", Messages: 700}, {Messages: 100}},
 		}}}
 		tx, later := store.Begin(), outbox.Message{Topic: "t", NotBefore: time.Now().Add(time.Hour)}
 		if err := errors.Join(acquireErr, joinErr, store.Report(ctx, "o", report), outbox.NewWriter(store).Enqueue(ctx, tx, later), tx.Commit()); err != nil {

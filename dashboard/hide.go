@@ -12,7 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/timers"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // hidingStore leaves out what Config.HidePayloads hides. Filters get only what is left, so nobody
@@ -64,7 +64,7 @@ func (s hidingStore) rule(ctx context.Context, readRoutes func() (admin.Status, 
 
 // topicsOf matches the route's current and former topics.
 func (s hidingStore) topicsOf(ctx context.Context, route *admin.RouteStatus) (contract.TopicHistory, error) {
-	current, err := relay.Matcher(route.Topics)
+	current, err := topics.Matcher(route.Topics)
 	if err != nil {
 		return nil, err
 	}

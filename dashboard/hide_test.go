@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -83,14 +84,14 @@ func withMarkers(t *testing.T, hide []string) (d *Dashboard, timerID string) {
 	r, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{route, handler}, Logger: slog.New(slog.DiscardHandler)})
 	check(err)
 	untilEnd(t, r.Run)
-	_, err = store.Look(ctx, relay.Member{Owner: "other", Routes: []string{"another"}}, time.Hour)
+	_, err = store.Look(ctx, storage.Member{Owner: "other", Routes: []string{"another"}}, time.Hour)
 	check(err)
-	check(store.Report(ctx, "other", relay.Report{
-		Troubles: []relay.Trouble{
+	check(store.Report(ctx, "other", storage.Report{
+		Troubles: []storage.Trouble{
 			{Route: "r", Class: "unavailable", Alarm: true, Error: markedAnswer, Count: 1},
 			{Route: "h", Class: "unavailable", Alarm: true, Error: inError, Count: 1},
 		},
-		Backlogs: []relay.Backlog{{Route: "r", TenantHeader: "tenant", Tenants: []relay.BacklogEntry{{Name: inTenant, Messages: 700}}}},
+		Backlogs: []storage.Backlog{{Route: "r", TenantHeader: "tenant", Tenants: []storage.BacklogEntry{{Name: inTenant, Messages: 700}}}},
 	}))
 	time.Sleep(2 * time.Second)
 

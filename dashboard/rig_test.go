@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // These tests need fake time or fake addresses. test/program/dashboard and test/program/browser use real servers.
@@ -39,7 +39,7 @@ func storeWith(t *testing.T, topic string, msgs ...outbox.Message) *memstore.Sto
 	t.Helper()
 	store := memstore.New(memstore.Options{Shards: 1})
 	enqueueAll(t, store, msgs...)
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{topic}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{topic}})
 	if err == nil {
 		err = lease.Close(t.Context())
 	}

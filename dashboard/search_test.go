@@ -12,17 +12,17 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // unsent returns a store whose route r has not sent the messages. Its relay reports the backlogs.
-func unsent(t *testing.T, backlogs []relay.Backlog, msgs ...outbox.Message) *memstore.Store {
+func unsent(t *testing.T, backlogs []storage.Backlog, msgs ...outbox.Message) *memstore.Store {
 	ctx, store := t.Context(), memstore.New(memstore.Options{Shards: 1})
-	_, acquireErr := store.Acquire(ctx, relay.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
-	_, joinErr := store.Look(ctx, relay.Member{Owner: "o", Routes: []string{"r"}}, time.Hour)
-	reportErr := store.Report(ctx, "o", relay.Report{Backlogs: backlogs})
+	_, acquireErr := store.Acquire(ctx, storage.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
+	_, joinErr := store.Look(ctx, storage.Member{Owner: "o", Routes: []string{"r"}}, time.Hour)
+	reportErr := store.Report(ctx, "o", storage.Report{Backlogs: backlogs})
 	tx := store.Begin()
 	if err := errors.Join(acquireErr, joinErr, reportErr, outbox.NewWriter(store).Enqueue(ctx, tx, msgs...), tx.Commit()); err != nil {
 		t.Fatal(err)
@@ -76,11 +76,11 @@ func TestSearchUsesTheMostExactFieldThatMatches(t *testing.T) {
 func TestBacklogsLinkToTheirUnsentMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tenant = "a&b"
-		backlog := relay.Backlog{
+		backlog := storage.Backlog{
 			Route: "r", TenantHeader: "shop",
-			Keys: []relay.BacklogEntry{{Name: "hot", Messages: 1}}, Tenants: []relay.BacklogEntry{{Name: tenant, Messages: 1}},
+			Keys: []storage.BacklogEntry{{Name: "hot", Messages: 1}}, Tenants: []storage.BacklogEntry{{Name: tenant, Messages: 1}},
 		}
-		d := start(t, Config{Store: memstore.NewAdmin(unsent(t, []relay.Backlog{backlog},
+		d := start(t, Config{Store: memstore.NewAdmin(unsent(t, []storage.Backlog{backlog},
 			outbox.Message{Topic: "t", Key: "hot", Headers: map[string]string{"shop": tenant}},
 			outbox.Message{Topic: "t", Key: "hot", Headers: map[string]string{"shop": tenant}},
 			outbox.Message{Topic: "t", Key: "hotter", Headers: map[string]string{"shop": tenant + "c"}},

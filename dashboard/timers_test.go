@@ -12,10 +12,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // withTimers starts a dashboard with the timers of anna, on route payouts, and of ben. It returns their IDs.
@@ -39,7 +39,7 @@ func withTimers(t *testing.T, c Config) (d *Dashboard, anna, ben string) {
 	}
 	anna, ben = schedule("payouts", "anna"), schedule("mail", "ben")
 	for _, topics := range [][]string{{"payouts", "mail"}, {"payouts"}} {
-		lease, err := store.Acquire(ctx, relay.Claim{Route: "payouts", Owner: "o", TTL: time.Hour, Topics: topics})
+		lease, err := store.Acquire(ctx, storage.Claim{Route: "payouts", Owner: "o", TTL: time.Hour, Topics: topics})
 		check(err)
 		check(lease.Close(ctx))
 	}

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -75,7 +77,7 @@ func readersOf(routes []relay.Route) (readers []reader, err error) {
 		return nil, err
 	}
 	for _, route := range routes {
-		wants, err := relay.Matcher(route.Topics)
+		wants, err := topics.Matcher(route.Topics)
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +95,7 @@ func readersOf(routes []relay.Route) (readers []reader, err error) {
 
 // attemptOf returns what a relay would tell a handler.
 func attemptOf(route relay.Route, m outbox.Message, number int) contract.Attempt {
-	most := cmp.Or(route.Retry.MaxAttempts, relay.DefaultMaxAttempts)
+	most := cmp.Or(route.Retry.MaxAttempts, defaults.MaxAttempts)
 	return contract.Attempt{Number: number, Last: number >= most, EnqueuedAt: m.CreatedAt}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -245,9 +246,9 @@ func (r *workerRoute) finish(p *pendingMessage) {
 
 // backoff returns the wait after an attempt, without jitter.
 func backoff(policy relay.RetryPolicy, attempt int) time.Duration {
-	initial := cmp.Or(policy.Initial, relay.DefaultRetryInitial)
-	longest := cmp.Or(policy.Max, max(relay.DefaultRetryMax, initial))
-	growth := math.Pow(cmp.Or(policy.Factor, relay.DefaultRetryFactor), float64(attempt-1))
+	initial := cmp.Or(policy.Initial, defaults.RetryInitial)
+	longest := cmp.Or(policy.Max, max(defaults.RetryMax, initial))
+	growth := math.Pow(cmp.Or(policy.Factor, defaults.RetryFactor), float64(attempt-1))
 	return time.Duration(min(float64(initial)*growth, float64(longest)))
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
 )
@@ -20,7 +21,7 @@ type lateAnswerStore struct {
 	delay time.Duration
 }
 
-func (s lateAnswerStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s lateAnswerStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	if !backoff.Pause(ctx, s.delay) {
 		return nil, ctx.Err()
@@ -36,7 +37,7 @@ func TestStopReleasesALeaseThatIsBeingTaken(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Fatal(err)
 		}
-		lease, err := store.Acquire(t.Context(), relay.Claim{Route: "orders", Owner: "next", TTL: time.Minute, Topics: []string{"orders"}})
+		lease, err := store.Acquire(t.Context(), storage.Claim{Route: "orders", Owner: "next", TTL: time.Minute, Topics: []string{"orders"}})
 		if err != nil {
 			t.Fatalf("the next relay gets no lease: %v", err)
 		}

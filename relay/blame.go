@@ -5,6 +5,8 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/spill"
@@ -148,9 +150,9 @@ func (d *destination) weighRefusal(w *worker, it *item, f health.Refusal) health
 }
 
 // newSuspect returns the record for a message that this lease has not seen refused.
-func (w *worker) newSuspect(d *Delivery) *health.Suspect {
+func (w *worker) newSuspect(d *storage.Delivery) *health.Suspect {
 	// A message may have been refused before if it was parked, and not just scheduled. An operator's retry starts afresh.
-	wasParked := d.Parked && d.Place != PlaceNext && (d.Again || d.Place == PlaceKept)
+	wasParked := d.Parked && d.Place != storage.PlaceNext && (d.Again || d.Place == storage.PlaceKept)
 	if !wasParked || d.Retried {
 		return &health.Suspect{}
 	}
@@ -179,13 +181,13 @@ func (w *worker) parkSuspect(it *item, q *sendQueue, err error, wait time.Durati
 }
 
 // forgetSuspect forgets the refusals of a message that will not come again. Requires route.mu.
-func (w *worker) forgetSuspect(o *Outcome) {
+func (w *worker) forgetSuspect(o *storage.Outcome) {
 	d := &o.Delivery
-	if o.comesAgain() || w.suspects[d.Seq] == nil {
+	if o.ComesAgain() || w.suspects[d.Seq] == nil {
 		return
 	}
 	delete(w.suspects, d.Seq)
-	if o.State == outbox.StateDiscarded {
+	if o.State == stored.StateDiscarded {
 		m := d.Message // a pointer into o would move every outcome to the heap
 		w.queueFor(&m).to.expireOutage(0)
 	}

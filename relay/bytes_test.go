@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -79,7 +80,7 @@ func TestBytesInHandWhenMessagesGrow(t *testing.T) {
 		time.Sleep(time.Minute)
 		s := r.Stats().Routes[0]
 		t.Logf("%d MiB in hand", s.InFlightBytes>>20)
-		if s.InFlightBytes > 16<<20+4*(relay.PageBytes+size) {
+		if s.InFlightBytes > 16<<20+4*(storage.PageBytes+size) {
 			t.Errorf("%d bytes in hand, 16 MiB are allowed", s.InFlightBytes)
 		}
 		away.Store(false)

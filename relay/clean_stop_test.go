@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
 )
@@ -16,10 +17,10 @@ type hangingCleaner struct {
 	stop func()
 }
 
-func (s hangingCleaner) Clean(ctx context.Context, _ relay.Retention) (relay.Cleaned, error) {
+func (s hangingCleaner) Clean(ctx context.Context, _ relay.Retention) (storage.Cleaned, error) {
 	s.stop()
 	<-ctx.Done()
-	return relay.Cleaned{}, ctx.Err()
+	return storage.Cleaned{}, ctx.Err()
 }
 
 func TestAStopWaitsOnlyBrieflyForACleanup(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
@@ -16,22 +17,22 @@ import (
 // cleanedStore is a store that is a Cleaner.
 type cleanedStore struct {
 	*memstore.Store
-	clean   func(n int) (relay.Cleaned, error) // n is the number of the call, from 1
-	traffic bool                               // relayFor enqueues a message every ten seconds
+	clean   func(n int) (storage.Cleaned, error) // n is the number of the call, from 1
+	traffic bool                                 // relayFor enqueues a message every ten seconds
 
 	mu    sync.Mutex
 	keep  relay.Retention
 	calls []time.Time
 }
 
-func (s *cleanedStore) Clean(_ context.Context, keep relay.Retention) (relay.Cleaned, error) {
+func (s *cleanedStore) Clean(_ context.Context, keep relay.Retention) (storage.Cleaned, error) {
 	s.mu.Lock()
 	s.keep = keep
 	s.calls = append(s.calls, time.Now())
 	n := len(s.calls)
 	s.mu.Unlock()
 	if s.clean == nil {
-		return relay.Cleaned{}, nil
+		return storage.Cleaned{}, nil
 	}
 	return s.clean(n)
 }
@@ -96,9 +97,9 @@ func TestRelayCleansFromTimeToTime(t *testing.T) {
 // While there is more it goes on, but for no more than half of the time.
 func TestRelayCleansOnWhileThereIsMore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := cleanedStore{clean: func(n int) (relay.Cleaned, error) {
+		store := cleanedStore{clean: func(n int) (storage.Cleaned, error) {
 			time.Sleep(50 * time.Millisecond)
-			return relay.Cleaned{Log: 10, Parked: 1, More: n < 100}, nil
+			return storage.Cleaned{Log: 10, Parked: 1, More: n < 100}, nil
 		}}
 		stats := relayFor(t, &store, relay.Retention{}, time.Minute)
 		if n := store.called(); n < 100 || n > 103 {
@@ -116,11 +117,11 @@ func TestRelayCleansOnWhileThereIsMore(t *testing.T) {
 // A store that fails is asked again ever less often, and the relay goes on.
 func TestRelayCleansAgainAfterFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := cleanedStore{clean: func(n int) (relay.Cleaned, error) {
+		store := cleanedStore{clean: func(n int) (storage.Cleaned, error) {
 			if n <= 20 {
-				return relay.Cleaned{Log: 1}, errors.New("postgres://shop:secret@db/shop: no room")
+				return storage.Cleaned{Log: 1}, errors.New("postgres://shop:secret@db/shop: no room")
 			}
-			return relay.Cleaned{}, nil
+			return storage.Cleaned{}, nil
 		}}
 		stats := relayFor(t, &store, relay.Retention{Sent: 1}, 30*time.Second)
 		if n := store.called(); n < 4 || n > 15 {
@@ -129,11 +130,11 @@ func TestRelayCleansAgainAfterFailures(t *testing.T) {
 		if stats.Failures != uint64(store.called()) || stats.LastError != "postgres://shop:xxxxx@db/shop: no room" || stats.Log != stats.Failures {
 			t.Errorf("its figures are %+v", stats)
 		}
-		store = cleanedStore{clean: func(n int) (relay.Cleaned, error) {
+		store = cleanedStore{clean: func(n int) (storage.Cleaned, error) {
 			if n == 1 {
-				return relay.Cleaned{}, errors.New("no room")
+				return storage.Cleaned{}, errors.New("no room")
 			}
-			return relay.Cleaned{}, nil
+			return storage.Cleaned{}, nil
 		}}
 		if stats := relayFor(t, &store, relay.Retention{Sent: 1}, 30*time.Second); stats.Failures != 1 || stats.LastError != "" {
 			t.Errorf("after one failure its figures are %+v", stats)

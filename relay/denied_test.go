@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 func TestDeniedKeyWaits(t *testing.T) {
@@ -17,7 +18,7 @@ func TestDeniedKeyWaits(t *testing.T) {
 		attempts int
 		stopped  time.Duration
 		fails    bool
-	}{{0, time.Hour, false}, {0, 24 * time.Hour, true}, {relay.DefaultMaxAttempts, time.Hour, true}} {
+	}{{0, time.Hour, false}, {0, 24 * time.Hour, true}, {defaults.MaxAttempts, time.Hour, true}} {
 		withNeighbour(t, fmt.Sprint(c), func(n *neighbourhood) {
 			n.route.Retry.MaxAttempts = c.attempts
 			n.noisy = func(context.Context, outbox.Message) error {
@@ -42,7 +43,7 @@ func TestDeniedKeyWaits(t *testing.T) {
 			if c.fails {
 				return
 			}
-			if p := n.store.Parked("orders")[0]; p.State != outbox.StatePending || p.Error != "403" {
+			if p := n.store.Parked("orders")[0]; p.State != stored.StatePending || p.Error != "403" {
 				n.Errorf("an operator sees %+v", p)
 			}
 			n.noisy = nil

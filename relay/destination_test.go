@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -248,7 +249,7 @@ func TestManyDestinationsHang(t *testing.T) {
 			}
 		}
 		mu.Lock()
-		if most > 256 || mostOfOne > relay.DefaultConcurrency {
+		if most > 256 || mostOfOne > defaults.Concurrency {
 			t.Errorf("%d calls at the same time, %d of one destination", most, mostOfOne)
 		}
 		t.Logf("%d calls at the same time, %d of one destination", most, mostOfOne)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -154,7 +155,7 @@ func TestCallThatOutlastsItsLeaseIsLogged(t *testing.T) {
 		_, stop := start(t, relay.Config{Store: &faultyStore{Store: inner, settle: func() { <-thaw }},
 			Routes: []relay.Route{orders(p)}, Logger: slog.New(slog.NewTextHandler(log, nil))})
 		defer stop()
-		time.Sleep(relay.DefaultLease - 500*time.Millisecond)
+		time.Sleep(defaults.Lease - 500*time.Millisecond)
 		close(thaw)
 		time.Sleep(100 * time.Millisecond)
 		if got := log.with("could not renew its lease"); len(got) != 1 || !strings.Contains(got[0], "key=slow") || parkedAs(inner) != "1 pending" {

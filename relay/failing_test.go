@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
@@ -23,7 +24,7 @@ type oneShardFails struct {
 	mended           atomic.Bool
 }
 
-func (s *oneShardFails) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *oneShardFails) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	if s.mended.Load() || claim.Shard != s.shard {
 		return s.Store.Acquire(ctx, claim)
 	}
@@ -38,11 +39,11 @@ func (s *oneShardFails) Acquire(ctx context.Context, claim relay.Claim) (relay.L
 }
 
 type cannotReceive struct {
-	relay.Lease
+	storage.Lease
 	err error
 }
 
-func (l *cannotReceive) Receive(context.Context, int) ([]relay.Delivery, error) { return nil, l.err }
+func (l *cannotReceive) Receive(context.Context, int) ([]storage.Delivery, error) { return nil, l.err }
 
 // The figures name a shard that stands still, for as long as it does.
 func TestAShardThatStandsStillIsNamed(t *testing.T) {
@@ -102,7 +103,7 @@ func TestAShardOfAnotherRelayDoesNotFail(t *testing.T) {
 		if failing := r.Stats().Routes[0].ShardsFailing; len(failing) != 1 {
 			t.Errorf("failing: %+v", failing)
 		}
-		if _, err := inner.Acquire(t.Context(), relay.Claim{Route: "orders", Owner: "b", TTL: time.Hour, Topics: []string{"**"}}); err != nil {
+		if _, err := inner.Acquire(t.Context(), storage.Claim{Route: "orders", Owner: "b", TTL: time.Hour, Topics: []string{"**"}}); err != nil {
 			t.Fatal(err)
 		}
 		store.mended.Store(true)

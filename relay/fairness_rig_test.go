@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -69,7 +70,7 @@ func (n *neighbourhood) start() {
 func (n *neighbourhood) stats() relay.RouteStats { return n.relay.Stats().Routes[0] }
 
 // report returns the report of the running relay.
-func (n *neighbourhood) report() (report relay.Report) {
+func (n *neighbourhood) report() (report storage.Report) {
 	texts, err := n.store.Reports(n.Context())
 	for _, text := range texts {
 		err = json.Unmarshal(text, &report)

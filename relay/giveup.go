@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
@@ -27,7 +28,7 @@ func (r *route) givesUp(m *outbox.Message) bool {
 }
 
 // maxAttempts returns the attempts of a message, including that of its give-up function.
-func (r *route) maxAttempts(d *Delivery) int {
+func (r *route) maxAttempts(d *storage.Delivery) int {
 	if r.givesUp(&d.Message) {
 		return r.Retry.MaxAttempts + 1
 	}
@@ -36,18 +37,18 @@ func (r *route) maxAttempts(d *Delivery) int {
 
 // takeFailure returns why a message that has come in is to be given up, or nil. It makes an expired one pending, so that
 // it waits for its turn in its key. Requires route.mu.
-func (w *worker) takeFailure(d *Delivery) *contract.Failure {
+func (w *worker) takeFailure(d *storage.Delivery) *contract.Failure {
 	if !w.r.givesUp(&d.Message) {
 		return nil
 	}
-	isExpired := d.State == outbox.StateExpired
+	isExpired := d.State == stored.StateExpired
 	if isExpired {
-		d.State = outbox.StatePending
+		d.State = stored.StatePending
 	}
 	first, hasFailed := stored.CutGivingUp(d.Error)
 	switch {
 	case hasFailed && d.Attempts > 0: // otherwise an operator has retried it
-		return &contract.Failure{State: outbox.StateFailed, Error: first}
+		return &contract.Failure{State: stored.StateFailed, Error: first}
 	case isExpired:
 		return contract.NewExpiry()
 	case w.mayLackResult(d) && d.Attempts >= w.r.Retry.MaxAttempts:
@@ -57,18 +58,18 @@ func (w *worker) takeFailure(d *Delivery) *contract.Failure {
 }
 
 // keepFailure stores with an outcome that the message's give-up function is still to come. Requires route.mu.
-func (it *item) keepFailure(o *Outcome) {
+func (it *item) keepFailure(o *storage.Outcome) {
 	switch {
-	case it.hasFailed() && o.comesAgain():
+	case it.hasFailed() && o.ComesAgain():
 		o.Error = stored.GivingUpAfter(it.failure.Error, o.Error)
-	case o.comesAgain() && strings.HasPrefix(o.Error, stored.GivingUp): // a handler's own words mean nothing
+	case o.ComesAgain() && strings.HasPrefix(o.Error, stored.GivingUp): // a handler's own words mean nothing
 		o.Error = strconv.Quote(o.Error)
 	}
 }
 
 // hasFailed reports whether the message is to be given up because of an error.
 func (it *item) hasFailed() bool {
-	return it.failure != nil && it.failure.State == outbox.StateFailed
+	return it.failure != nil && it.failure.State == stored.StateFailed
 }
 
 // giveUp lets the give-up function have the next attempt of a message that would fail. It returns false if the message
@@ -151,12 +152,12 @@ func (c *call) recordFailure(err error) {
 		w.r.markUnanswered(it)
 	}
 	if !w.dropIfDiscarded(it) {
-		w.recordUnsent(it, Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts, Error: it.failure.Error, RetryAfter: time.Millisecond})
+		w.recordUnsent(it, storage.Outcome{State: stored.StateRetrying, Attempts: it.delivery.Attempts, Error: it.failure.Error, RetryAfter: time.Millisecond})
 	}
 }
 
 // isFinal reports whether the error of a message's present attempt fails it, whatever other calls return.
-func (r *route) isFinal(d *Delivery, err error) bool {
+func (r *route) isFinal(d *storage.Delivery, err error) bool {
 	switch outbox.ClassOf(err) {
 	case outbox.ClassPermanent:
 		return true

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -42,16 +43,16 @@ func (c *call) chargeOverrun(err error) bool {
 }
 
 // hasOverrun reports whether an earlier lease could not commit the message's overrun. Requires route.mu.
-func (w *worker) hasOverrun(d *Delivery) bool {
+func (w *worker) hasOverrun(d *storage.Delivery) bool {
 	return len(w.r.overruns) > 0 && w.r.overruns[w.nextAttempt(d)]
 }
 
-func (w *worker) nextAttempt(d *Delivery) overrun {
+func (w *worker) nextAttempt(d *storage.Delivery) overrun {
 	return overrun{w.shard, identityOf(d), d.Attempts + 1}
 }
 
 // forgetOverruns forgets the attempts among the committed outcomes.
-func (s *settler) forgetOverruns(committed []Outcome) {
+func (s *settler) forgetOverruns(committed []storage.Outcome) {
 	w := s.w
 	if w.r.pool.Connections != 1 {
 		return

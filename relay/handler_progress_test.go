@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -160,16 +161,16 @@ type storeBehindPooler struct {
 }
 
 type leaseBehindPooler struct {
-	relay.Lease
+	storage.Lease
 	pooler poolerFixture
 }
 
-func (s storeBehindPooler) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s storeBehindPooler) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return leaseBehindPooler{lease, s.pooler}, err
 }
 
-func (l leaseBehindPooler) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+func (l leaseBehindPooler) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	return l.pooler.use(ctx, func() error { return l.Lease.Settle(ctx, outcomes) })
 }
 

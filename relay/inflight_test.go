@@ -4,18 +4,20 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/postrider/postrider/internal/storage"
 )
 
 type recyclingLease struct {
-	Lease
-	got [][]Delivery
+	storage.Lease
+	got [][]storage.Delivery
 }
 
-func (l *recyclingLease) Recycle(empty []Delivery) { l.got = append(l.got, empty) }
+func (l *recyclingLease) Recycle(empty []storage.Delivery) { l.got = append(l.got, empty) }
 
 func TestAPageGoesBackWhenNoMessageIsInIt(t *testing.T) {
 	var lease recyclingLease
-	rows := []Delivery{numbered(1), numbered(2), numbered(3), numbered(4)} // the lease still needs the last one
+	rows := []storage.Delivery{numbered(1), numbered(2), numbered(3), numbered(4)} // the lease still needs the last one
 	p := newPage(&lease, rows[:3], time.Now())
 	a, b, c := newItem(&rows[0], p, true), newItem(&rows[1], p, true), newItem(&rows[2], p, true)
 	a.detach().ended()
@@ -24,7 +26,7 @@ func TestAPageGoesBackWhenNoMessageIsInIt(t *testing.T) {
 		t.Fatal("the page went back with a message in it")
 	}
 	c.ended()
-	if !reflect.DeepEqual(lease.got, [][]Delivery{make([]Delivery, 3)}) || cap(lease.got[0]) != 3 {
+	if !reflect.DeepEqual(lease.got, [][]storage.Delivery{make([]storage.Delivery, 3)}) || cap(lease.got[0]) != 3 {
 		t.Fatalf("the lease got %v, want three empty rows and no room beyond them", lease.got)
 	}
 	rows[1], rows[2] = numbered(5), numbered(6)

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 func TestInvariantsAreCheckedOnlyOnRequest(t *testing.T) {
@@ -47,7 +48,7 @@ func TestBrokenInvariantsAreFound(t *testing.T) {
 		damage(r, c)
 		return errors.Join(r.checkCalls(), w.checkCalls())
 	}
-	sent := Outcome{Delivery: Delivery{Seq: 1}, State: outbox.StateSent}
+	sent := storage.Outcome{Delivery: storage.Delivery{Seq: 1}, State: stored.StateSent}
 
 	for want, err := range map[string]error{
 		`a call goes from "ended" to "ended"`:      checkTransition("call", callTransitions, callEnded, callEnded),
@@ -63,8 +64,8 @@ func TestBrokenInvariantsAreFound(t *testing.T) {
 		"belongs to another line":     lineOfThree(func(_ *keyOrder, head *item) { head.turn.next.turn.head = true }),
 		"closed by no parked message": lineOfThree(func(o *keyOrder, _ *item) { o.closed["k"] = &closedKey{} }),
 
-		"two outcomes of message 1":    checkOneOutcomeEach([]Outcome{sent, sent}),
-		"frees the room of 2 messages": (&entries{outcomes: []Outcome{sent}, ended: 2}).checkInvariants(),
+		"two outcomes of message 1":    checkOneOutcomeEach([]storage.Outcome{sent, sent}),
+		"frees the room of 2 messages": (&entries{outcomes: []storage.Outcome{sent}, ended: 2}).checkInvariants(),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

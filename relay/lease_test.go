@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -262,7 +263,7 @@ func TestPausedPastTheLease(t *testing.T) {
 		if got := len(broker.Messages("orders")); got != 11 {
 			t.Errorf("%d messages arrived: the relay published past its lease", got)
 		}
-		lease, err := inner.Acquire(t.Context(), relay.Claim{Route: "orders", Owner: "b", TTL: 15 * time.Second, Topics: []string{"**"}})
+		lease, err := inner.Acquire(t.Context(), storage.Claim{Route: "orders", Owner: "b", TTL: 15 * time.Second, Topics: []string{"**"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -311,13 +312,13 @@ type clockStore struct {
 	deadline func(time.Time) time.Time
 }
 
-func (s *clockStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *clockStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return clockLease{lease, s}, err
 }
 
 type clockLease struct {
-	relay.Lease
+	storage.Lease
 	store *clockStore
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // After a discard or an error, a relay usually holds the shard of its own left calls again. That lease learns their results
@@ -28,7 +29,9 @@ type lineOfKey struct {
 	free bool
 }
 
-func lineOf(d *Delivery) lineOfKey { return lineOfKey{d.Message.Key, d.Place == PlaceNone} }
+func lineOf(d *storage.Delivery) lineOfKey {
+	return lineOfKey{d.Message.Key, d.Place == storage.PlaceNone}
+}
 
 func newLeftBehind() leftBehind {
 	return leftBehind{messages: map[identity]bool{}, lines: map[lineOfKey]int{}}
@@ -39,12 +42,12 @@ func (b *leftBehind) on(shard int) []*leftCalls {
 	return slices.DeleteFunc(slices.Clone(b.all), func(l *leftCalls) bool { return l.w.shard != shard })
 }
 
-func (b *leftBehind) add(d *Delivery) {
+func (b *leftBehind) add(d *storage.Delivery) {
 	b.messages[identityOf(d)] = true
 	b.lines[lineOf(d)]++
 }
 
-func (b *leftBehind) remove(d *Delivery) {
+func (b *leftBehind) remove(d *storage.Delivery) {
 	delete(b.messages, identityOf(d))
 	line := lineOf(d)
 	if b.lines[line]--; b.lines[line] == 0 {

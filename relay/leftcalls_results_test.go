@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -292,7 +293,7 @@ func TestCrashOfBothWorkersCountsOnce(t *testing.T) {
 		for _, w := range d.workers {
 			w.kill()
 		}
-		time.Sleep(2 * relay.DefaultLease)
+		time.Sleep(2 * defaults.Lease)
 		d.startWorker()
 		time.Sleep(5 * time.Second)
 		if len(d.callsWith(first)) != 2 || len(d.callsWith(second)) != 2 {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -69,8 +70,8 @@ func TestWorkLongerThanTheLease(t *testing.T) {
 				r, stop := start(t, relay.Config{Store: store, Owner: "at work", Lease: lease, Routes: []relay.Route{route}})
 				time.Sleep(time.Second)
 				for len(broker.Messages("orders")) < work.messages && time.Since(began) < time.Hour {
-					_, err := store.Acquire(t.Context(), relay.Claim{Route: "orders", Owner: "waits", TTL: lease, Topics: []string{"**"}})
-					if err != relay.ErrHeld {
+					_, err := store.Acquire(t.Context(), storage.Claim{Route: "orders", Owner: "waits", TTL: lease, Topics: []string{"**"}})
+					if err != storage.ErrHeld {
 						t.Errorf("after %v another relay asks for the shard: %v, want that it is held", time.Since(began), err)
 						break
 					}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
@@ -34,7 +35,7 @@ func (w *worker) awaitFunction(it *item) {
 	m := &it.delivery.Message
 	err := w.r.events.NoFunction(contract.EventOf(m))
 	text := w.r.counters.noteError(err, time.Now())
-	w.r.noFunction.add(1, &Outcome{Delivery: *it.delivery, Error: text})
+	w.r.noFunction.add(1, &storage.Outcome{Delivery: *it.delivery, Error: text})
 	age := min(w.lease.StoreTime().Sub(stored.EarliestSend(m.CreatedAt, m.NotBefore)), time.Since(w.r.relay.began))
 	if age >= rolloutTime {
 		w.retry(it, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -187,7 +188,7 @@ func TestOnceBesideOtherRelays(t *testing.T) {
 		}
 
 		for shard := range shards {
-			if _, err := store.Acquire(t.Context(), relay.Claim{Route: "orders", Shard: shard, Owner: "killed", TTL: time.Minute, Topics: route.Topics}); err != nil {
+			if _, err := store.Acquire(t.Context(), storage.Claim{Route: "orders", Shard: shard, Owner: "killed", TTL: time.Minute, Topics: route.Topics}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -326,11 +327,11 @@ type sweptStore struct {
 	calls int
 }
 
-func (s *sweptStore) Clean(context.Context, relay.Retention) (relay.Cleaned, error) {
+func (s *sweptStore) Clean(context.Context, relay.Retention) (storage.Cleaned, error) {
 	if s.calls++; s.calls > 3 {
-		return relay.Cleaned{}, nil
+		return storage.Cleaned{}, nil
 	}
-	return relay.Cleaned{Log: 10, More: true}, nil
+	return storage.Cleaned{Log: 10, More: true}, nil
 }
 
 func TestOnceCleansEvenIfTheTimeRunsOut(t *testing.T) {

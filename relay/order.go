@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // keyOrder decides whose turn it is among the messages of each key on one shard.
@@ -70,7 +71,7 @@ func newKeyOrder(hold bool, closedKeys map[string]int) keyOrder {
 // enter initializes the item's turn from its place in the store. Call it before any other method gets the item.
 func (o *keyOrder) enter(it *item) {
 	place := it.delivery.Place
-	it.turn = turn{counted: it.key != "" && place == PlaceKept, free: place == PlaceNone}
+	it.turn = turn{counted: it.key != "" && place == storage.PlaceKept, free: place == storage.PlaceNone}
 	if c := o.closed[it.key]; c != nil { // a failed message comes again when an operator has acted
 		c.failed = slices.DeleteFunc(c.failed, func(seq int64) bool { return seq == it.delivery.Seq })
 	}
@@ -143,7 +144,7 @@ func (o *keyOrder) next(head *item) *item {
 
 // record notes what an outcome does to the key. It reports whether the message blocks
 // its key from now on.
-func (o *keyOrder) record(it *item, out *Outcome) (closes bool) {
+func (o *keyOrder) record(it *item, out *storage.Outcome) (closes bool) {
 	if it.key == "" {
 		return false
 	}
@@ -158,10 +159,10 @@ func (o *keyOrder) record(it *item, out *Outcome) (closes bool) {
 		c = &closedKey{}
 		o.closed[it.key] = c
 	}
-	if out.State != outbox.StateBlocked {
+	if out.State != stored.StateBlocked {
 		c.again.addUnsent(it.delivery)
 	}
-	if out.State == outbox.StateFailed {
+	if out.State == stored.StateFailed {
 		c.failed = append(c.failed, it.delivery.Seq)
 	}
 	if !it.turn.counted {
@@ -293,7 +294,7 @@ type waiting struct {
 }
 
 // mustWait reports whether a message that has come must wait. If not, it leaves the list.
-func (l *returning) mustWait(d *Delivery) bool {
+func (l *returning) mustWait(d *storage.Delivery) bool {
 	if i := l.index(d.Seq); i >= 0 {
 		waited := (*l)[i].waited
 		*l = slices.Delete(*l, i, i+1)
@@ -309,7 +310,7 @@ func (l *returning) mustWait(d *Delivery) bool {
 }
 
 // addUnsent puts a message that was not sent into the list. The others wait for it.
-func (l *returning) addUnsent(d *Delivery) {
+func (l *returning) addUnsent(d *storage.Delivery) {
 	l.remove(d.Seq)
 	for i := range *l {
 		(*l)[i].waited = false
@@ -319,7 +320,7 @@ func (l *returning) addUnsent(d *Delivery) {
 
 // addFollower puts a message that is in flight into the list. It must wait for another one that is
 // also in flight.
-func (l *returning) addFollower(d *Delivery) {
+func (l *returning) addFollower(d *storage.Delivery) {
 	l.remove(d.Seq)
 	l.insert(waiting{d.Seq, d.Arrival, false})
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -252,7 +254,7 @@ func TestKeyOrderUnlinksBlockedFollowers(t *testing.T) {
 }
 
 func itemOfKey(key string, seq int64) *item {
-	return &item{key: key, detached: true, delivery: &Delivery{Seq: seq, Place: PlaceNext}}
+	return &item{key: key, detached: true, delivery: &storage.Delivery{Seq: seq, Place: storage.PlaceNext}}
 }
 
 func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals map[string]int64) string {
@@ -268,31 +270,31 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		}
 		return strings.Join(all, " ")
 	}
-	refuse := func(state outbox.State) string {
+	refuse := func(state stored.State) string {
 		it := items[name]
-		if !o.record(it, &Outcome{Delivery: *it.delivery, State: state, RetryAfter: 1}) {
+		if !o.record(it, &storage.Outcome{Delivery: *it.delivery, State: state, RetryAfter: 1}) {
 			return "open"
 		}
 		followers := o.split(it)
 		for _, f := range followers {
-			o.record(f, &Outcome{Delivery: *f.delivery, State: outbox.StateBlocked})
+			o.record(f, &storage.Outcome{Delivery: *f.delivery, State: stored.StateBlocked})
 		}
 		return names(followers...)
 	}
-	place, parked := PlaceNext, false
+	place, parked := storage.PlaceNext, false
 	switch verb {
 	case "parked":
-		place, parked = PlaceKept, true
+		place, parked = storage.PlaceKept, true
 	case "replayed":
-		place, parked = PlaceNone, true
+		place, parked = storage.PlaceNone, true
 	case "sent":
 		it := items[name]
-		o.record(it, &Outcome{Delivery: *it.delivery, State: outbox.StateSent})
+		o.record(it, &storage.Outcome{Delivery: *it.delivery, State: stored.StateSent})
 		return names(o.next(it))
 	case "retrying":
-		return refuse(outbox.StateRetrying)
+		return refuse(stored.StateRetrying)
 	case "failed":
-		return refuse(outbox.StateFailed)
+		return refuse(stored.StateFailed)
 	case "cut":
 		last := items[name]
 		return names(o.cutAfter(cmp.Or(o.heads[last.key], last), last)...)
@@ -309,7 +311,7 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		return strings.Join(slices.Sorted(maps.Keys(o.keysWith(than+1))), " ")
 	}
 	key := strings.TrimRight(name, "0123456789")
-	it := &item{key: key, detached: true, delivery: &Delivery{Seq: arrivals[name], Arrival: arrivals[name], Parked: parked, Place: place,
+	it := &item{key: key, detached: true, delivery: &storage.Delivery{Seq: arrivals[name], Arrival: arrivals[name], Parked: parked, Place: place,
 		Message: outbox.Message{Key: key, Topic: name}}}
 	items[name] = it
 	o.enter(it)
@@ -318,7 +320,7 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		items[name] = o.headsOf(it)[key].turn.last
 	}
 	if may == blockBehindParked {
-		o.record(it, &Outcome{Delivery: *it.delivery, State: outbox.StateBlocked})
+		o.record(it, &storage.Outcome{Delivery: *it.delivery, State: stored.StateBlocked})
 	}
 	return map[orderDecision]string{publishNow: "goes", followHead: "follows", blockBehindParked: "blocked"}[may]
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -49,7 +50,7 @@ func TestNoAlarmOfARouteThatIsNotServed(t *testing.T) {
 		alarmed(true, "resumed")
 
 		// Of one shard and two relays the elder has it.
-		if _, err := store.Look(t.Context(), relay.Member{Owner: "a", Routes: []string{"orders"}}, time.Hour); err != nil {
+		if _, err := store.Look(t.Context(), storage.Member{Owner: "a", Routes: []string{"orders"}}, time.Hour); err != nil {
 			t.Fatal(err)
 		}
 		if err := store.Leave(t.Context(), "b"); err != nil { // it comes back as the younger one

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -150,23 +151,23 @@ type lockedStore struct {
 }
 
 type lockedLease struct {
-	relay.Lease
+	storage.Lease
 	store *lockedStore
 }
 
-func (s *lockedStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *lockedStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return lockedLease{lease, s}, err
 }
 
-func (l lockedLease) HandBack(ctx context.Context, outcomes []relay.Outcome) error {
+func (l lockedLease) HandBack(ctx context.Context, outcomes []storage.Outcome) error {
 	if l.store.locked.Load() {
 		return sql.ErrConnDone
 	}
 	return l.Lease.HandBack(ctx, outcomes)
 }
 
-func (l lockedLease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+func (l lockedLease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	if l.store.locked.Load() {
 		return sql.ErrConnDone
 	}

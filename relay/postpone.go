@@ -3,7 +3,8 @@ package relay
 import (
 	"time"
 
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // A message whose turn has come in its line may still have to wait: for a left call of this relay, or for a retried message
@@ -20,8 +21,8 @@ func (w *worker) offerPostponed() {
 	postponed := w.postponed
 	w.postponed = nil
 	for _, it := range postponed {
-		if it.delivery.Place == PlaceNext && w.order.isClosed(it.key) {
-			w.recordUnsent(it, Outcome{State: outbox.StateBlocked, Attempts: it.delivery.Attempts})
+		if it.delivery.Place == storage.PlaceNext && w.order.isClosed(it.key) {
+			w.recordUnsent(it, storage.Outcome{State: stored.StateBlocked, Attempts: it.delivery.Attempts})
 		} else {
 			w.offer(it)
 		}
@@ -71,7 +72,7 @@ func (w *worker) reviewPostponed(now time.Time) {
 // operator retries, only one may still have its place in the key's order: a discarded message keeps that until a lease
 // has heard of the discard.
 func (o *keyOrder) followsRetried(it *item) bool {
-	isRetried := func(d *Delivery) bool { return d.Retried && d.Message.Replay == 0 }
+	isRetried := func(d *storage.Delivery) bool { return d.Retried && d.Message.Replay == 0 }
 	if !isRetried(it.delivery) {
 		return false
 	}

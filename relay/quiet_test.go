@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -22,19 +23,19 @@ type countingStore struct {
 	maxPollInterval             atomic.Int64
 }
 
-func (s *countingStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *countingStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	s.maxPollInterval.Store(int64(contract.MaxPollInterval(ctx)))
 	return s.Store.Acquire(ctx, claim)
 }
 
-func (s *countingStore) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+func (s *countingStore) Look(ctx context.Context, self storage.Member, ttl time.Duration) (storage.Roster, error) {
 	s.looks.Add(1)
 	return s.Store.Look(ctx, self, ttl)
 }
 
-func (s *countingStore) Clean(context.Context, relay.Retention) (relay.Cleaned, error) {
+func (s *countingStore) Clean(context.Context, relay.Retention) (storage.Cleaned, error) {
 	s.cleans.Add(1)
-	return relay.Cleaned{}, nil
+	return storage.Cleaned{}, nil
 }
 
 func (s *countingStore) BrokenSources(context.Context) (map[string]string, error) {

@@ -5,32 +5,17 @@ import (
 	"context"
 	"time"
 
-	"github.com/google/uuid"
-
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
-
-// ReceiptSlots is the maximum number of receipts for each shard of a route.
-const ReceiptSlots = 100_000
-
-// Receipt records where a sent message was delivered: its destination and its ID at the broker.
-type Receipt struct {
-	Seq int64
-	ID  uuid.UUID
-	// Destination is the destination's human-readable name.
-	Destination string
-	// BrokerID is the BrokerID of the outbox.Result.
-	BrokerID string
-}
 
 // receiptPause is how long a worker stores no receipts after an error.
 const receiptPause = time.Minute
 
 // keepReceipts stores the receipts of outcomes that are committed. Receipts are only for people,
 // so an error must not stop the messages.
-func (s *settler) keepReceipts(outcomes []Outcome) {
+func (s *settler) keepReceipts(outcomes []storage.Outcome) {
 	r := s.w.r
 	if !r.Receipts || time.Since(s.receiptsFailed) < receiptPause {
 		return
@@ -49,18 +34,18 @@ func (s *settler) keepReceipts(outcomes []Outcome) {
 }
 
 // receiptsOf returns the receipts of the outcomes whose messages this worker has sent.
-func (r *route) receiptsOf(outcomes []Outcome) (receipts []Receipt) {
+func (r *route) receiptsOf(outcomes []storage.Outcome) (receipts []storage.Receipt) {
 	labels := map[string]string{}
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.State != outbox.StateSent || o.Delivery.Error == stored.CallSucceeded { // a left call stores its own receipt
+		if o.State != stored.StateSent || o.Delivery.Error == stored.CallSucceeded { // a left call stores its own receipt
 			continue
 		}
 		name := r.destinationOf(&o.Delivery.Message)
 		if _, known := labels[name]; !known {
 			labels[name] = describeName(cmp.Or(name, r.To))
 		}
-		receipts = append(receipts, Receipt{o.Delivery.Seq, o.Delivery.Message.ID, labels[name], o.BrokerID})
+		receipts = append(receipts, storage.Receipt{o.Delivery.Seq, o.Delivery.Message.ID, labels[name], o.BrokerID})
 	}
 	return receipts
 }

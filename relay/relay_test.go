@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -287,9 +288,9 @@ func TestLateCommitsArrive(t *testing.T) {
 }
 
 func TestTooManyRoutesAreRefused(t *testing.T) {
-	routes := make([]relay.Route, relay.MaxRoutes+1)
+	routes := make([]relay.Route, defaults.MaxRoutes+1)
 	_, err := relay.New(relay.Config{Store: memstore.New(memstore.Options{}), Routes: routes})
-	if err == nil || len(err.Error()) > 1000 || !strings.Contains(err.Error(), fmt.Sprint(relay.MaxRoutes)) || !strings.Contains(err.Error(), "several relays") {
+	if err == nil || len(err.Error()) > 1000 || !strings.Contains(err.Error(), fmt.Sprint(defaults.MaxRoutes)) || !strings.Contains(err.Error(), "several relays") {
 		t.Errorf("%.1000v", err)
 	}
 }

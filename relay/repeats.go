@@ -7,23 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
-
-// Predecessor is a route that has read messages which a new route would read again.
-type Predecessor struct {
-	// Route is the name of the old route.
-	Route string
-	// Messages is the number of messages that the old route has read and that are still in the
-	// message tables. Only messages whose topics both routes match are counted.
-	Messages int64
-}
-
-// MostBefore is the maximum number of messages per shard that Continuer.Before examines for its
-// count.
-const MostBefore = 100_000
 
 // begin prepares the route's first call, and logs a warning if it will send messages again.
 func (r *route) begin(ctx context.Context) {
@@ -39,7 +27,7 @@ func (r *route) warnOfRepeats(ctx context.Context) {
 	if r.To == "stdout:" {
 		return
 	}
-	var before []Predecessor
+	var before []storage.Predecessor
 	err := r.relay.backoff.Do(ctx, func() (err error) {
 		ctx, cancel := context.WithTimeout(ctx, acquireTimeout)
 		defer cancel()
@@ -53,11 +41,11 @@ func (r *route) warnOfRepeats(ctx context.Context) {
 		}
 		return
 	}
-	before = slices.DeleteFunc(before, func(p Predecessor) bool { return p.Messages == 0 || r.relay.has(p.Route) })
+	before = slices.DeleteFunc(before, func(p storage.Predecessor) bool { return p.Messages == 0 || r.relay.has(p.Route) })
 	if len(before) == 0 {
 		return
 	}
-	slices.SortStableFunc(before, func(a, b Predecessor) int { return cmp.Compare(b.Messages, a.Messages) })
+	slices.SortStableFunc(before, func(a, b storage.Predecessor) int { return cmp.Compare(b.Messages, a.Messages) })
 	for _, other := range before {
 		if !r.mayBeRenamed(ctx, other.Route) {
 			continue
@@ -121,18 +109,6 @@ func (r *route) describedCursor(ctx context.Context, name string) (found *covera
 // has reports whether the relay serves the route with this stored name.
 func (r *Relay) has(stored string) bool {
 	return slices.ContainsFunc(r.running(), func(route *route) bool { return route.storedName == stored })
-}
-
-// AddTo adds p to the predecessor of the same route in all, or appends it. Stores use it to sum
-// the counts of their shards.
-func (p Predecessor) AddTo(all []Predecessor) []Predecessor {
-	for i := range all {
-		if all[i].Route == p.Route {
-			all[i].Messages += p.Messages
-			return all
-		}
-	}
-	return append(all, p)
 }
 
 // belongsToAnotherApplication reports whether the workers that run a handler have nothing in common with this

@@ -5,29 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/relay/internal/spill"
 )
-
-// Backlog names the keys and tenants of a route that have the most unsent messages. It counts what one
-// relay has read of its shards, so the numbers are lower bounds. It leaves out a key that a failed message blocks.
-type Backlog struct {
-	Route string `json:"route"`
-	// Keys and Tenants have up to five entries each, the largest first.
-	Keys    []BacklogEntry `json:"keys,omitempty"`
-	Tenants []BacklogEntry `json:"tenants,omitempty"`
-	// TenantHeader is Route.TenantHeader.
-	TenantHeader string `json:"tenant_header,omitempty"`
-	// LimitReached means that the relay cannot spill more messages, so newer ones wait behind
-	// the backlog. See Limits.ParkedPending.
-	LimitReached bool `json:"limit_reached,omitempty"`
-}
-
-// BacklogEntry is the backlog of one key or tenant.
-type BacklogEntry struct {
-	// Name is empty for the messages without the tenant header.
-	Name     string `json:"name"`
-	Messages int    `json:"messages"`
-}
 
 const (
 	// minBacklog is the number of messages from which a key or tenant is reported.
@@ -36,7 +16,7 @@ const (
 )
 
 // backlogs returns the backlogs of the routes that have one.
-func backlogs(routes []*route) (all []Backlog) {
+func backlogs(routes []*route) (all []storage.Backlog) {
 	for _, r := range routes {
 		b := r.backlog()
 		hasBacklog := b.LimitReached || len(b.Keys)+len(b.Tenants) > 0
@@ -47,7 +27,7 @@ func backlogs(routes []*route) (all []Backlog) {
 	return all
 }
 
-func (r *route) backlog() Backlog {
+func (r *route) backlog() storage.Backlog {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	keys, tenants := map[string]int{}, map[string]int{}
@@ -57,7 +37,7 @@ func (r *route) backlog() Backlog {
 			w.countTenants(tenants)
 		}
 	}
-	return Backlog{Route: r.storedName, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.spill.StoppedAt().IsZero() && len(r.workers) > 0}
+	return storage.Backlog{Route: r.storedName, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.spill.StoppedAt().IsZero() && len(r.workers) > 0}
 }
 
 // backlogOf counts the messages of a key, except those that are deferred with their flow. Requires route.mu.
@@ -112,12 +92,12 @@ func (w *worker) countTenants(into map[string]int) {
 }
 
 // largest returns up to maxBacklogEntries of the counts that reach minBacklog, the largest first.
-func largest(counts map[string]int) (top []BacklogEntry) {
+func largest(counts map[string]int) (top []storage.BacklogEntry) {
 	for name, n := range counts {
 		if n >= minBacklog {
-			top = append(top, BacklogEntry{Name: strings.ReplaceAll(name, "\x00", "\uFFFD"), Messages: n}) // jsonb has no NUL
+			top = append(top, storage.BacklogEntry{Name: strings.ReplaceAll(name, "\x00", "\uFFFD"), Messages: n}) // jsonb has no NUL
 		}
 	}
-	slices.SortFunc(top, func(a, b BacklogEntry) int { return cmp.Or(b.Messages-a.Messages, cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(top, func(a, b storage.BacklogEntry) int { return cmp.Or(b.Messages-a.Messages, cmp.Compare(a.Name, b.Name)) })
 	return top[:min(len(top), maxBacklogEntries)]
 }

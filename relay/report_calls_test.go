@@ -10,6 +10,8 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -39,7 +41,7 @@ func wantNothingLateFor(t *testing.T, store *memstore.Store, d time.Duration) {
 func TestLongCallsWithinTheirTimeoutAreNotLate(t *testing.T) {
 	for name, prepare := range map[string]func(*testing.T, *memstore.Store){
 		"one call":              func(t *testing.T, store *memstore.Store) { numbers(t, store, 1, "") },
-		"a call in each slot":   func(t *testing.T, store *memstore.Store) { numbers(t, store, relay.DefaultConcurrency, "") },
+		"a call in each slot":   func(t *testing.T, store *memstore.Store) { numbers(t, store, defaults.Concurrency, "") },
 		"more of the key":       func(t *testing.T, store *memstore.Store) { numbers(t, store, 6, "a", "b") },
 		"more than memory fits": func(t *testing.T, store *memstore.Store) { numbers(t, store, 500, "a") },
 	} {
@@ -87,16 +89,16 @@ func TestLongCallThatOutlivesItsLeaseIsNotLate(t *testing.T) {
 type deafStore struct{ relay.Store }
 
 type deafLease struct {
-	relay.Lease
+	storage.Lease
 	hasReceived bool
 }
 
-func (s deafStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s deafStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return &deafLease{Lease: lease}, err
 }
 
-func (l *deafLease) Receive(ctx context.Context, limit int) ([]relay.Delivery, error) {
+func (l *deafLease) Receive(ctx context.Context, limit int) ([]storage.Delivery, error) {
 	if l.hasReceived {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -117,7 +119,7 @@ func TestOtherWaitsOfAHandlerAreLate(t *testing.T) {
 		key            string
 		deaf           bool
 	}{
-		"for a slot":                {messages: relay.DefaultConcurrency + 1, pool: 20, handle: slow},
+		"for a slot":                {messages: defaults.Concurrency + 1, pool: 20, handle: slow},
 		"for a connection":          {messages: 4, pool: 4, handle: slow},
 		"for the relay to read":     {messages: 5, pool: 20, handle: slow, deaf: true},
 		"without a timeout":         {messages: 1, pool: 20, handle: slow, around: []inbox.Middleware{inbox.Timeout(inbox.NoTimeout)}},

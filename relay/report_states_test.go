@@ -12,6 +12,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -98,7 +100,7 @@ func TestOutageEndsSoonAfterItsPendingMessagesAreDiscarded(t *testing.T) {
 				defer stop()
 				time.Sleep(20 * time.Second)
 				began := reportedStatus(t, store).Troubles[0].Since
-				filter := admin.Filter{Route: "orders", Key: discarded, States: []outbox.State{outbox.StatePending}}
+				filter := admin.Filter{Route: "orders", Key: discarded, States: []stored.State{stored.StatePending}}
 				if _, err := admin.New(memstore.NewAdmin(store)).Act(t.Context(), admin.Request{Action: admin.Discard, Filter: filter}); err != nil {
 					t.Fatal(err)
 				}
@@ -142,26 +144,26 @@ type halfBrokenStore struct {
 	recording bool
 }
 
-func (s halfBrokenStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s halfBrokenStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return halfBrokenLease{lease, s.recording}, err
 }
 
 type halfBrokenLease struct {
-	relay.Lease
+	storage.Lease
 	recording bool
 }
 
-func (l halfBrokenLease) Receive(ctx context.Context, limit int) ([]relay.Delivery, error) {
+func (l halfBrokenLease) Receive(ctx context.Context, limit int) ([]storage.Delivery, error) {
 	if !l.recording {
 		return nil, errTest
 	}
 	return l.Lease.Receive(ctx, limit)
 }
 
-func (l halfBrokenLease) Settle(context.Context, []relay.Outcome) error { return errTest }
+func (l halfBrokenLease) Settle(context.Context, []storage.Outcome) error { return errTest }
 
-func (l halfBrokenLease) HandBack(context.Context, []relay.Outcome) error { return errTest }
+func (l halfBrokenLease) HandBack(context.Context, []storage.Outcome) error { return errTest }
 
 func TestTroubleOfTheStoreSaysWhetherRecordingFailed(t *testing.T) {
 	for _, recording := range []bool{false, true} {
@@ -187,7 +189,7 @@ type fullStore struct {
 
 const noSharedMemory = `could not resize shared memory segment "/PostgreSQL.1" to 8388608 bytes: No space left on device`
 
-func (s fullStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s fullStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	if s.full.Swap(false) {
 		return nil, fmt.Errorf("%w: %s", contract.ErrDiskFull, noSharedMemory)
 	}

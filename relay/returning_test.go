@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // Each word of a story is an event and the arrival of its message:
@@ -33,7 +35,7 @@ func TestReturningMessagesKeepTheirOrder(t *testing.T) {
 		var got []string
 		for word := range strings.FieldsSeq(c.story) {
 			arrival, _ := strconv.ParseInt(word[1:], 10, 64)
-			d := &Delivery{Seq: 100 - arrival, Arrival: arrival} // numbers do not decide
+			d := &storage.Delivery{Seq: 100 - arrival, Arrival: arrival} // numbers do not decide
 			switch word[0] {
 			case 'r':
 				l.addUnsent(d)
@@ -60,12 +62,12 @@ func TestReturningMessagesKeepTheirOrderWithLateCommits(t *testing.T) {
 		var list returning
 		var due, uncommitted, passed []int64
 		if seed%2 == 0 {
-			list.addFollower(&Delivery{}) // the deleted row
+			list.addFollower(&storage.Delivery{}) // the deleted row
 		}
 		followers := 1 + random.Int64N(messages)
 		for n := int64(1); n <= messages; n++ {
 			if n <= followers {
-				list.addFollower(&Delivery{Seq: n, Arrival: n})
+				list.addFollower(&storage.Delivery{Seq: n, Arrival: n})
 				uncommitted = append(uncommitted, n)
 			} else {
 				due = append(due, n)
@@ -77,7 +79,7 @@ func TestReturningMessagesKeepTheirOrderWithLateCommits(t *testing.T) {
 				due, uncommitted = append(due, uncommitted[0]), uncommitted[1:]
 				slices.Sort(due)
 			case len(due) == 0:
-			case list.mustWait(&Delivery{Seq: due[0], Arrival: due[0]}):
+			case list.mustWait(&storage.Delivery{Seq: due[0], Arrival: due[0]}):
 				uncommitted, due = append(uncommitted, due[0]), due[1:]
 			default:
 				passed, due = append(passed, due[0]), due[1:]

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -140,7 +141,7 @@ func (f *scheduleFixture) wantRuns(want string) {
 	}
 }
 
-func (f *scheduleFixture) wantParked(state outbox.State, want int64) {
+func (f *scheduleFixture) wantParked(state stored.State, want int64) {
 	f.t.Helper()
 	status, err := f.operator().Status(f.t.Context(), admin.StatusOptions{})
 	if err != nil {
@@ -153,9 +154,9 @@ func (f *scheduleFixture) wantParked(state outbox.State, want int64) {
 
 func (f *scheduleFixture) operator() *admin.Admin { return admin.New(memstore.NewAdmin(f.Store)) }
 
-func (f *scheduleFixture) retry(state outbox.State) {
+func (f *scheduleFixture) retry(state stored.State) {
 	f.t.Helper()
-	filter := admin.Filter{Route: "cleanup", States: []outbox.State{state}}
+	filter := admin.Filter{Route: "cleanup", States: []stored.State{state}}
 	if _, err := f.operator().Act(f.t.Context(), admin.Request{Action: admin.Retry, Filter: filter}); err != nil {
 		f.t.Fatal(err)
 	}

@@ -5,8 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // The runs of a schedule must neither pile up nor overlap. A route needs no expression for that, so it works also in a relay
@@ -37,13 +38,13 @@ func (n *newestRuns) note(topic string, at, now time.Time) (newest time.Time) {
 }
 
 // noteRun looks at a message that has come in. Requires route.mu.
-func (w *worker) noteRun(d *Delivery) {
+func (w *worker) noteRun(d *storage.Delivery) {
 	at, isRun := schedules.TimeOf(&d.Message)
 	if !isRun {
 		return
 	}
 	w.r.relay.schedules.newest.note(d.Message.Topic, at, w.lease.StoreTime())
-	if _, known := w.firstRuns[d.Message.Topic]; !known && d.State == outbox.StatePending && d.Place != PlaceNone {
+	if _, known := w.firstRuns[d.Message.Topic]; !known && d.State == stored.StatePending && d.Place != storage.PlaceNone {
 		w.firstRuns[d.Message.Topic] = d.Seq
 	}
 }
@@ -56,17 +57,12 @@ func (w *worker) isSuperseded(it *item) bool {
 	if !isRun {
 		return false
 	}
-	hasBegun := d.Attempts > 0 || d.wasInterrupted() || it.failure != nil
+	hasBegun := d.Attempts > 0 || d.WasInterrupted() || it.failure != nil
 	mayHaveCrashed := w.lease.Deaths() > 0 && w.firstRuns[d.Message.Topic] == d.Seq
 	// Retried is also true after a snooze, and ends when the run is parked again. One that had ended stays without a place.
-	isAskedFor := d.Retried || d.Place == PlaceNone || d.Message.Replay != 0
+	isAskedFor := d.Retried || d.Place == storage.PlaceNone || d.Message.Replay != 0
 	newest := w.r.relay.schedules.newest.note(d.Message.Topic, at, w.lease.StoreTime())
 	return !hasBegun && !mayHaveCrashed && !isAskedFor && newest.After(at)
-}
-
-// hidesThatRunBegan reports whether a left call's outcome would make its run look as if it had never been called.
-func (o *Outcome) hidesThatRunBegan() bool {
-	return o.State == outbox.StatePending && o.Attempts == 0 && schedules.IsRun(&o.Delivery.Message)
 }
 
 // wouldOverlapRun reports whether the message is a run, and one in its key's other line has its turn, or is in the batch of

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -19,7 +20,7 @@ type slowStore struct {
 	row time.Duration
 }
 
-func (s *slowStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *slowStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	if err != nil {
 		return nil, err
@@ -28,11 +29,11 @@ func (s *slowStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease
 }
 
 type slowLease struct {
-	relay.Lease
+	storage.Lease
 	row time.Duration
 }
 
-func (l *slowLease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+func (l *slowLease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	var takes time.Duration
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Delivery.Parked || o.Parks() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/relay/internal/incident"
 	"github.com/postrider/postrider/relay/internal/pacing"
 )
@@ -62,7 +63,7 @@ func (s *shardRunner) tryHandBack(ctx context.Context, h *handBack) (isRefused b
 
 // isTemporary reports whether a refusal ends by itself or by an operator's repair, and says nothing against the outcomes.
 func isTemporary(err error) bool {
-	_, needsRepair := errors.AsType[*ShardError](err)
+	_, needsRepair := errors.AsType[*storage.ShardError](err)
 	isWait := errors.Is(err, contract.ErrLocked) || errors.Is(err, context.DeadlineExceeded)
 	return needsRepair || isWait || errors.Is(err, contract.ErrDiskFull)
 }

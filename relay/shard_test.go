@@ -9,6 +9,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -21,7 +22,7 @@ type watchedStore struct {
 	last atomic.Pointer[weak.Pointer[slowLease]]
 }
 
-func (s *watchedStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *watchedStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
@@ -21,13 +22,13 @@ func checks(t *testing.T, property func(*rapid.T)) {
 	rapid.Check(t, property)
 }
 
-func drawMembers(t *rapid.T, most int) []Member {
+func drawMembers(t *rapid.T, most int) []storage.Member {
 	names := rapid.SliceOfNDistinct(rapid.StringMatching("[a-e]{1,3}"), 1, most, rapid.ID[string]).Draw(t, "members")
 	routes := rapid.SliceOfNDistinct(rapid.StringMatching("[r-t]{1,2}"), 1, 6, rapid.ID[string]).Draw(t, "routes")
-	members := make([]Member, len(names))
+	members := make([]storage.Member, len(names))
 	same := rapid.Bool().Draw(t, "same routes")
 	for i, name := range names {
-		members[i] = Member{Owner: name, Routes: routes}
+		members[i] = storage.Member{Owner: name, Routes: routes}
 		if !same {
 			members[i].Routes = rapid.SliceOfN(rapid.SampledFrom(routes), 0, 8).Draw(t, "routes of "+name)
 		}
@@ -68,7 +69,7 @@ func TestDivisionIsEvenAndAgreed(t *testing.T) {
 				t.Errorf("route %s with %d shards is divided %v", route, shards, quotas)
 			}
 		}
-		shuffled := make([]Member, len(members))
+		shuffled := make([]storage.Member, len(members))
 		for i, m := range members {
 			m.Routes = rapid.Permutation(m.Routes).Draw(t, "routes in another order")
 			shuffled[i] = m
@@ -82,13 +83,13 @@ func TestDivisionIsEvenAndAgreed(t *testing.T) {
 // Members with the same routes differ by one shard at most over all routes.
 func TestDivisionIsEvenOverAllRoutes(t *testing.T) {
 	checks(t, func(t *rapid.T) {
-		members := make([]Member, rapid.IntRange(1, 12).Draw(t, "members"))
+		members := make([]storage.Member, rapid.IntRange(1, 12).Draw(t, "members"))
 		var routes []string
 		for i := range rapid.IntRange(1, 12).Draw(t, "routes") {
 			routes = append(routes, fmt.Sprint("route ", i))
 		}
 		for i := range members {
-			members[i] = Member{Owner: fmt.Sprint("relay ", i), Routes: routes}
+			members[i] = storage.Member{Owner: fmt.Sprint("relay ", i), Routes: routes}
 		}
 		totals := make(map[string]int)
 		for _, quotas := range divide(members, rapid.IntRange(1, 64).Draw(t, "shards")) {
@@ -107,9 +108,9 @@ func TestDivisionIsEvenOverAllRoutes(t *testing.T) {
 // gets more when one joins: what moves is what must.
 func TestDivisionMovesTheLeast(t *testing.T) {
 	checks(t, func(t *rapid.T) {
-		var members []Member
+		var members []storage.Member
 		for i := range rapid.IntRange(2, 12).Draw(t, "members") {
-			members = append(members, Member{Owner: fmt.Sprint("relay ", i), Routes: []string{"route"}})
+			members = append(members, storage.Member{Owner: fmt.Sprint("relay ", i), Routes: []string{"route"}})
 		}
 		shards := rapid.IntRange(1, 64).Draw(t, "shards")
 		all := divide(members, shards)["route"]

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/health"
@@ -24,7 +25,7 @@ import (
 const readReportsEvery = 2 * time.Second
 
 // readReports refreshes l.reports at most once per readReportsEvery. After an error nothing is known about the others.
-func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
+func (l *rosterWatch) readReports(ctx context.Context, roster storage.Roster) {
 	if l.relay.once != nil || len(roster.Members) < 2 || time.Since(l.readAt) < readReportsEvery {
 		return
 	}
@@ -35,9 +36,9 @@ func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
 		l.relay.config.Logger.Debug("cannot read the reports of other relays", "error", describe(err))
 	}
 	l.readAt = time.Now()
-	l.reports = make(map[string]*Report, len(texts))
+	l.reports = make(map[string]*storage.Report, len(texts))
 	for owner, text := range texts {
-		report := new(Report)
+		report := new(storage.Report)
 		if err := json.Unmarshal(text, report); err == nil {
 			l.reports[owner] = report
 		}
@@ -48,7 +49,7 @@ func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
 }
 
 // peers returns the other relays by route.
-func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
+func (l *rosterWatch) peers(members []storage.Member) map[string][]yield.Peer {
 	all := map[string][]yield.Peer{}
 	for _, m := range members {
 		if m.Owner == l.self.Owner {
@@ -56,7 +57,7 @@ func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
 		}
 		report := l.reports[m.Owner]
 		for _, route := range m.Routes {
-			all[route] = append(all[route], yield.Peer{State: report.state(route)})
+			all[route] = append(all[route], yield.Peer{State: stateIn(report, route)})
 		}
 		if report == nil || len(report.Sending) == 0 {
 			continue
@@ -71,16 +72,8 @@ func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
 	return all
 }
 
-// state returns the relay's state on a route. r is nil if the relay has no report.
-func (r *Report) state(route string) yield.State {
-	if r == nil {
-		return yield.Unknown
-	}
-	return yield.State(r.Sending[route])
-}
-
 // chooseRoutes decides which routes this relay offers to serve at its next heartbeat.
-func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
+func (l *rosterWatch) chooseRoutes(members []storage.Member, isPaused map[string]bool) {
 	if l.relay.once != nil {
 		return
 	}
@@ -205,4 +198,12 @@ func (r *route) checker() func(context.Context) error {
 		}
 		return err
 	}
+}
+
+// stateIn returns the relay's state on a route. r is nil if the relay has no report.
+func stateIn(r *storage.Report, route string) yield.State {
+	if r == nil {
+		return yield.Unknown
+	}
+	return yield.State(r.Sending[route])
 }

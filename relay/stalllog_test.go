@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
@@ -64,10 +65,10 @@ func TestAStoreThatIsAwayMakesOneLine(t *testing.T) {
 // unconnected is a store that gives no lease while it is away, for want of a connection.
 type unconnected struct{ *faultyStore }
 
-func (s unconnected) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s unconnected) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	lease, err := s.faultyStore.Acquire(ctx, claim)
 	if errors.Is(err, errAway) {
-		err = &relay.UnreachableError{Err: errors.New("connection refused, says the test")}
+		err = &storage.UnreachableError{Err: errors.New("connection refused, says the test")}
 	}
 	return lease, err
 }
@@ -106,7 +107,7 @@ func TestTheLeasesOfADeadRelayMakeOneLine(t *testing.T) {
 		store, log := memstore.New(memstore.Options{Shards: 3}), &lines{}
 		for _, route := range threeRoutes() {
 			for shard := range 3 {
-				if _, err := store.Acquire(t.Context(), relay.Claim{Route: route.Name, Shard: shard, Owner: "dead", TTL: 30 * time.Second, Topics: route.Topics}); err != nil {
+				if _, err := store.Acquire(t.Context(), storage.Claim{Route: route.Name, Shard: shard, Owner: "dead", TTL: 30 * time.Second, Topics: route.Topics}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -167,7 +168,7 @@ func TestShardsThatStayStoppedDoNotWorkAgain(t *testing.T) {
 		time.Sleep(time.Second)
 		store.set(errAway)
 		time.Sleep(10 * time.Second)
-		store.set(&relay.ShardError{Err: errAway})
+		store.set(&storage.ShardError{Err: errAway})
 		time.Sleep(2 * time.Minute)
 		if said := log.with("work again"); len(said) > 0 || len(log.with("lease lost")) == 0 {
 			t.Errorf("the log says %q", log.with(""))

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
@@ -70,7 +72,7 @@ func TestNewTopicIsNotSkippedOnceTheRouteHasBegun(t *testing.T) {
 		old, stopOld := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(&membroker.Publisher{Broker: broker})}})
 		awaitBegun(t, old)
 		slow := subscribingStore{store, func(ctx context.Context) error {
-			backoff.Pause(ctx, 3*relay.DefaultLease/shards)
+			backoff.Pause(ctx, 3*defaults.Lease/shards)
 			return ctx.Err()
 		}}
 		awaitBegun(t, startOnTopics(t, slow, broker, "orders", "refunds"))
@@ -86,11 +88,11 @@ func TestNewTopicIsNotSkippedOnceTheRouteHasBegun(t *testing.T) {
 		for i := range messages {
 			enqueue(t, store, outbox.Message{Topic: "refunds", Key: fmt.Sprint(i)})
 		}
-		time.Sleep(relay.DefaultLease)
+		time.Sleep(defaults.Lease)
 		if err := stopOld(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(relay.DefaultLease)
+		time.Sleep(defaults.Lease)
 		if got := len(broker.Messages("refunds")); got != messages {
 			t.Errorf("%d of %d messages of the new topic arrived", got, messages)
 		}
@@ -109,7 +111,7 @@ func TestRelayThatCannotSubscribeSendsAndSaysWhyItIsNotReady(t *testing.T) {
 			return errAway
 		}}
 		r := startOnTopics(t, failing, broker, "orders", "refunds")
-		time.Sleep(relay.DefaultLease)
+		time.Sleep(defaults.Lease)
 		for i := range 40 {
 			enqueue(t, store, message(fmt.Sprint(i), i))
 		}
@@ -138,7 +140,7 @@ func TestRouteBeginsIfThereIsNothingToSubscribe(t *testing.T) {
 // storeWithoutPredecessors fails the last request that a relay makes before it asks for leases.
 type storeWithoutPredecessors struct{ *memstore.Store }
 
-func (storeWithoutPredecessors) Before(context.Context, string, []string) ([]relay.Predecessor, error) {
+func (storeWithoutPredecessors) Before(context.Context, string, []string) ([]storage.Predecessor, error) {
 	return nil, errAway
 }
 
@@ -158,7 +160,7 @@ func TestSpareKeepsItsTopicsAfterAFailedRequest(t *testing.T) {
 			t.Fatal("the second relay is no spare")
 		}
 		awaitBegun(t, spare)
-		time.Sleep(2 * coverage.GraceLeases * relay.DefaultLease)
+		time.Sleep(2 * coverage.GraceLeases * defaults.Lease)
 		cursors, err := coverage.ReadCursors(t.Context(), store.Coverage(), coverage.AllShards, nil)
 		if err != nil {
 			t.Fatal(err)

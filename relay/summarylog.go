@@ -5,8 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
 
@@ -30,7 +31,7 @@ type summaryLog struct {
 }
 
 // add counts n messages for the next summary. If it returns false instead, the caller logs them.
-func (s *summaryLog) add(n int, first *Outcome) (summarized bool) {
+func (s *summaryLog) add(n int, first *storage.Outcome) (summarized bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.total += n
@@ -81,12 +82,12 @@ type failedLog struct {
 
 	mu    sync.Mutex
 	count int
-	first Outcome
+	first storage.Outcome
 	shard int  // shard of first
 	keyed bool // one of them has a place in its key's order
 }
 
-func (f *failedLog) add(shard int, d *Delivery, o Outcome) {
+func (f *failedLog) add(shard int, d *storage.Delivery, o storage.Outcome) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.count++
@@ -103,7 +104,7 @@ func (r *route) logFailed() {
 	f := &r.failed
 	f.mu.Lock()
 	count, shard, o, keyed := f.count, f.shard, f.first, f.keyed
-	f.count, f.first, f.keyed = 0, Outcome{}, false
+	f.count, f.first, f.keyed = 0, storage.Outcome{}, false
 	f.mu.Unlock()
 	if count == 0 {
 		return
@@ -134,10 +135,10 @@ func (r *route) failedFix(keyed bool) string {
 		fix = "they block the later messages of their keys, if they have one; fix the cause, then retry them to keep the order, " +
 			"or release or discard them to send the later ones first"
 	}
-	return fix + "; to see them, run " + r.listCommand(outbox.StateFailed)
+	return fix + "; to see them, run " + r.listCommand(stored.StateFailed)
 }
 
 // listCommand returns the command that lists the route's messages of a state.
-func (r *route) listCommand(state outbox.State) string {
+func (r *route) listCommand(state stored.State) string {
 	return r.relay.config.Command("list --route " + cmdline.Quote(r.Name) + " --state " + string(state))
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -151,7 +152,7 @@ func TestPoisonBehindADeferredBacklogIsFound(t *testing.T) {
 		}
 		var failed []string
 		for _, p := range n.store.Parked("orders") {
-			if p.State == outbox.StateFailed {
+			if p.State == stored.StateFailed {
 				failed = append(failed, p.Message.Key)
 			}
 		}

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
@@ -55,9 +57,9 @@ func (f *timerFixture) fire(ctx context.Context) (timers.Pass, error) {
 	return f.Store.Timers().Fire(ctx)
 }
 
-func (f *timerFixture) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (f *timerFixture) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	if claim.Route == "broken" {
-		return nil, &relay.ShardError{Err: errTest}
+		return nil, &storage.ShardError{Err: errTest}
 	}
 	if f.slowAcquire > 0 {
 		time.Sleep(f.slowAcquire)
@@ -219,7 +221,7 @@ func TestRouteThatCannotBeginStopsNoTimerForLong(t *testing.T) {
 		broken := startingNow(orders(f))
 		broken.Name = "broken"
 		r := f.start(orders(f), broken)
-		time.Sleep(4 * relay.DefaultLease)
+		time.Sleep(4 * defaults.Lease)
 		if got := r.Stats().Timers.Fired; got != 1 {
 			t.Errorf("%d timers have fired", got)
 		}
@@ -250,7 +252,7 @@ func TestLastingFailureToFireIsLoggedOnce(t *testing.T) {
 		want [][]string
 	}{
 		"table":  {errTest, [][]string{{"level=WARN", "timers cannot be fired", "fix=", "postrider doctor"}, {"level=INFO", "can be fired again"}}},
-		"outage": {err: &relay.UnreachableError{Err: errTest}},
+		"outage": {err: &storage.UnreachableError{Err: errTest}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTimers(t, func(t *testing.T, f *timerFixture) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
@@ -170,7 +171,7 @@ func (r *route) tenantOf(m *outbox.Message) string {
 const tenantSample = 100
 
 // checkTenantHeader warns once if the first messages all lack the header. Requires route.mu.
-func (r *route) checkTenantHeader(deliveries []Delivery) {
+func (r *route) checkTenantHeader(deliveries []storage.Delivery) {
 	for i := 0; r.TenantHeader != "" && r.tenantChecks < tenantSample && i < len(deliveries); i++ {
 		if m := &deliveries[i].Message; r.tenantOf(m) != "" || looksCaptured(m) {
 			r.tenantChecks = tenantSample

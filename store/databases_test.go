@@ -14,12 +14,12 @@ import (
 	"modernc.org/sqlite"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -147,9 +147,9 @@ func openMySQL(t *testing.T, server *mysqltest.OwnServer, messages int) database
 }
 
 // fill creates the route, and enqueues the messages.
-func fill(t *testing.T, db *sql.DB, store relay.Store, inserter outbox.Inserter[*sql.Tx], messages int) database {
+func fill(t *testing.T, db *sql.DB, store storage.Store, inserter outbox.Inserter[*sql.Tx], messages int) database {
 	ctx := context.WithoutCancel(t.Context())
-	lease, err := store.Acquire(ctx, relay.Claim{Route: "orders", Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
+	lease, err := store.Acquire(ctx, storage.Claim{Route: "orders", Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
 	check(t, err)
 	check(t, lease.Close(ctx))
 	all := make([]outbox.Message, messages)

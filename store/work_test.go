@@ -10,21 +10,21 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // actions run in this order. Before them, half of the messages are sent.
 var actions = []struct {
 	action admin.Action
-	state  outbox.State
+	state  stored.State
 	halves int
 }{
-	{admin.Replay, outbox.StateSent, 1},
-	{admin.Discard, outbox.StatePending, 2},
-	{admin.Retry, outbox.StateDiscarded, 2},
-	{admin.Discard, outbox.StateRetrying, 2},
+	{admin.Replay, stored.StateSent, 1},
+	{admin.Discard, stored.StatePending, 2},
+	{admin.Retry, stored.StateDiscarded, 2},
+	{admin.Discard, stored.StateRetrying, 2},
 }
 
 // Both checks share the databases, which take long to start and to fill.
@@ -57,11 +57,11 @@ func actAndErase(t *testing.T, d database, messages int) map[string]int64 {
 	ctx, reads := t.Context(), map[string]int64{}
 	d.exec(fmt.Sprintf(`UPDATE postrider_cursor SET pos = %d`, messages/2))
 	d.exec(fmt.Sprintf(`INSERT INTO postrider_receipt (shard, slot, route, seq, id, sent_at, destination, broker_id)
-		SELECT 0, seq %% %d, 'orders', seq, id, created_at, '', '' FROM postrider_log_0 WHERE seq <= %d`, relay.ReceiptSlots, messages/2))
+		SELECT 0, seq %% %d, 'orders', seq, id, created_at, '', '' FROM postrider_log_0 WHERE seq <= %d`, storage.ReceiptSlots, messages/2))
 	for _, a := range actions {
 		step, before := fmt.Sprint(a.action, " ", a.state), d.reads()
 		result, err := admin.New(d.store).Act(ctx, admin.Request{Action: a.action, Force: true,
-			Filter: admin.Filter{Route: "orders", States: []outbox.State{a.state}}})
+			Filter: admin.Filter{Route: "orders", States: []stored.State{a.state}}})
 		check(t, err)
 		if want := a.halves * messages / 2; int(result.Changed) != want {
 			t.Fatalf("%s has changed %d messages, want %d", step, result.Changed, want)

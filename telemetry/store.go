@@ -13,7 +13,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
 )
 
 // StoreConfig configures a collector of metrics that are read from the database.
@@ -173,8 +172,8 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		gauge(routePaused, truth(r.Paused), r.Name)
 		gauge(routeOrphaned, truth(r.Orphaned && !r.Paused), r.Name)
-		for _, state := range []outbox.State{
-			outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded,
+		for _, state := range []stored.State{
+			stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed, stored.StateExpired, stored.StateDiscarded,
 		} {
 			if !status.Knows(admin.FigureParked) {
 				break

@@ -12,16 +12,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/telemetry"
 )
 
 func TestStoreCollector(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	status := admin.Status{At: now, Unrouted: []admin.Unrouted{{Topic: "x", Messages: 2}, {Topic: "y", Messages: 3}}, Routes: []admin.RouteStatus{
-		{Name: "orders", Pending: 12, OldestPending: now.Add(-90 * time.Second), Parked: []admin.StateCount{{State: outbox.StateFailed, Count: 4, Oldest: now.Add(-time.Hour)}},
+		{Name: "orders", Pending: 12, OldestPending: now.Add(-90 * time.Second), Parked: []admin.StateCount{{State: stored.StateFailed, Count: 4, Oldest: now.Add(-time.Hour)}},
 			Troubles: []admin.Trouble{{Class: "unavailable", Since: now.Add(-time.Minute)}, {Class: "unavailable", Relay: "other", Since: now.Add(-2 * time.Minute)}}},
 		{Name: "bad \xff name", Paused: true, Orphaned: true, OldestPending: now.Add(time.Hour)}, // a clock that was set back
 		{Name: "old", Orphaned: true},
@@ -190,7 +191,7 @@ func TestSettlesAreTimed(t *testing.T) {
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "r", Owner: "o", TTL: time.Minute, Topics: []string{"**"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "r", Owner: "o", TTL: time.Minute, Topics: []string{"**"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +199,7 @@ func TestSettlesAreTimed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, outcomes := range [][]relay.Outcome{nil, {{Delivery: got[0], State: outbox.StateSent}}} {
+	for _, outcomes := range [][]storage.Outcome{nil, {{Delivery: got[0], State: stored.StateSent}}} {
 		if err := lease.Settle(t.Context(), outcomes); err != nil {
 			t.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
@@ -28,7 +29,7 @@ var Handlers = []Entry{
 
 const (
 	// HandlerTransactions is how many transactions each contender runs at the same time.
-	HandlerTransactions = relay.DefaultConcurrency
+	HandlerTransactions = defaults.Concurrency
 	// handlerConnections leaves some for reading messages and saving progress.
 	handlerConnections = HandlerTransactions + 4
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/postgres/wal"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -166,7 +166,7 @@ type counter struct {
 }
 
 // Committed implements source.Follower.
-func (c *counter) Committed(rows []relay.Delivery, _ source.LSN, _ uint64, _ time.Duration) {
+func (c *counter) Committed(rows []storage.Delivery, _ source.LSN, _ uint64, _ time.Duration) {
 	for i := range rows {
 		c.sink.MarkPayload(rows[i].Message.Payload)
 	}

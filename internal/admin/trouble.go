@@ -78,7 +78,7 @@ type Traffic struct {
 	At time.Time `json:"at"`
 }
 
-// AddReport adds a relay's report to the routes and relays of the Status. report is a relay.Report as
+// AddReport adds a relay's report to the routes and relays of the Status. report is a storage.Report as
 // JSON. at is when the store received it, by the database's clock. AddReport ignores a report that it
 // cannot read, because the relay writes the next one within seconds. Applications do not need it.
 func (s *Status) AddReport(owner string, at time.Time, report []byte) {

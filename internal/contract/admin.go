@@ -21,7 +21,7 @@ type Reshardable[Store any] interface {
 // message was enqueued.
 type TopicHistory func(shard int, seq int64, topic string) bool
 
-// ErrRevoked accompanies relay.ErrFenced if an operator has revoked the lease, to discard or erase
+// ErrRevoked accompanies storage.ErrFenced if an operator has revoked the lease, to discard or erase
 // messages that it may have in memory. No other relay can take the shard before the lease's deadline.
 var ErrRevoked = errors.New("an operator revoked it")
 

@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/storage/sqlstore"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // Admin returns the store's admin.Store, for operators. It works until Close.
@@ -111,7 +111,7 @@ func (e *engine) AddStatus(ctx context.Context, tx *sql.Tx, s *admin.Status) err
 func (e *engine) addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
 	takes := map[*admin.RouteStatus]func(string) bool{}
 	for i := range s.Routes {
-		if match, err := relay.Matcher(s.Routes[i].Topics); err == nil && len(s.Routes[i].Topics) > 0 {
+		if match, err := topics.Matcher(s.Routes[i].Topics); err == nil && len(s.Routes[i].Topics) > 0 {
 			takes[&s.Routes[i]] = match
 		}
 	}

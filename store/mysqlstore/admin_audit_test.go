@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Each statement leaves the audit log as it is on a replica that lacks the action's last transaction.
@@ -20,7 +20,7 @@ func TestAnActionNoticesThatAFailoverLostAPartOfIt(t *testing.T) {
 			"another-action": "UPDATE postrider_audit SET at = at + 1 WHERE id = ?",
 			"lower-count":    "UPDATE postrider_audit SET count = count - 1 WHERE id = ?",
 		} {
-			lease, err := store.Acquire(s.ctx, relay.Claim{Route: route, Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
+			lease, err := store.Acquire(s.ctx, storage.Claim{Route: route, Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
 			s.must(err)
 			s.must(lease.Close(s.ctx))
 			s.until("SELECT count(*) = 0 FROM postrider_outbox") // the sequencer numbers them in the background

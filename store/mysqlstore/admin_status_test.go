@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // A viewer cannot number messages, and an operator numbers only a part of a large backlog.
@@ -14,7 +14,7 @@ func TestUnnumberedMessagesAreCounted(t *testing.T) {
 	eachShop(t, func(s *shop) {
 		store := openStore(s, s.config)
 		a := admin.New(store.Admin())
-		lease, err := store.Acquire(s.ctx, relay.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"orders"}})
+		lease, err := store.Acquire(s.ctx, storage.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"orders"}})
 		s.must(err)
 		s.must(lease.Close(s.ctx))
 		s.must(s.commit(outbox.Message{Topic: "sms"}))

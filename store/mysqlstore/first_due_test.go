@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -20,7 +20,7 @@ func TestOldestDueOfMoreCursorsThanOneQueryReads(t *testing.T) {
 		r.check(mysqlstore.Migrate(t.Context(), r.db, mysqlstore.Options{Shards: shards}))
 		r.store = openStore(t, config)
 		park := func(route string, shard int, dues ...any) {
-			_, err := r.store.Acquire(t.Context(), relay.Claim{Route: route, Shard: shard, Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
+			_, err := r.store.Acquire(t.Context(), storage.Claim{Route: route, Shard: shard, Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
 			r.check(err)
 			for i, due := range dues {
 				r.exec(fmt.Sprintf("INSERT INTO postrider_parked (route, shard, seq, `key`, state, due, attempts, error, changed_at) "+

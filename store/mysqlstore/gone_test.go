@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 func TestStartNowSkipsOnlyForANewRoute(t *testing.T) {
@@ -16,7 +16,7 @@ func TestStartNowSkipsOnlyForANewRoute(t *testing.T) {
 		login, operator := s.as("relay").config, admin.New(openStore(s, s.as("operator").config).Admin())
 		check := func(route string, wantSkipped int, end func(route string)) {
 			for _, restart := range []bool{false, true} {
-				claim := relay.Claim{Route: fmt.Sprint(route, "-", restart), Owner: "test", TTL: time.Hour, Topics: []string{"**"}, Start: relay.StartNow}
+				claim := storage.Claim{Route: fmt.Sprint(route, "-", restart), Owner: "test", TTL: time.Hour, Topics: []string{"**"}, Start: storage.StartNow}
 				position := func() (pos int) {
 					s.must(s.db.QueryRow("SELECT pos FROM postrider_cursor WHERE route = ?", claim.Route).Scan(&pos))
 					return pos

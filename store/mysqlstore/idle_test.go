@@ -12,9 +12,9 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/idletest"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -75,7 +75,7 @@ func TestPassesPauseOnlyBetweenLightTrafficAndABacklog(t *testing.T) {
 				r.check(r.db.QueryRow(`SELECT count(*) FROM postrider_outbox`).Scan(&n))
 				return n
 			}
-			_, err := fixture.Store.Look(t.Context(), relay.Member{Owner: "test"}, time.Hour) // it starts the sequencer
+			_, err := fixture.Store.Look(t.Context(), storage.Member{Owner: "test"}, time.Hour) // it starts the sequencer
 			r.check(err)
 			// numberedAfter returns how long new messages wait. It returns in the sequencer's next pause.
 			numberedAfter := func(messages int) time.Duration {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // A lease hides the failure of a shared renewal by settling alone. That also rewrites the column unsettled.
@@ -14,8 +14,8 @@ func TestSharedRenewalSkipsALockedCursorWithTheRelaysRole(t *testing.T) {
 	eachShop(t, func(s *shop) {
 		s.must(s.grantRoles(1))
 		store := openStore(s, s.as("relay").config)
-		acquire := func(route string) relay.Lease {
-			lease, err := store.Acquire(s.ctx, relay.Claim{Route: route, Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
+		acquire := func(route string) storage.Lease {
+			lease, err := store.Acquire(s.ctx, storage.Claim{Route: route, Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
 			s.must(err)
 			return lease
 		}

@@ -11,11 +11,11 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/erasure"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -103,7 +103,7 @@ func TestRolesLetARelayGoOnWhereADeletedCursorStood(t *testing.T) {
 	eachShop(t, func(s *shop) {
 		s.must(s.grantRoles(1))
 		store := openStore(s, s.as("relay").config)
-		claim := relay.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}, Start: relay.StartNow}
+		claim := storage.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}, Start: storage.StartNow}
 		lease, err := store.Acquire(s.ctx, claim)
 		s.must(err)
 		s.must(s.commit(outbox.Message{Topic: "unsent"}))

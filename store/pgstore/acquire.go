@@ -15,8 +15,8 @@ import (
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/prove/planted"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -58,7 +58,7 @@ const sharedLockWait = 100 * time.Millisecond
 
 // request is one call of Acquire.
 type request struct {
-	claim    relay.Claim
+	claim    storage.Claim
 	earlier  *Stood
 	exists   bool // the cursor's row
 	unserved bool // see coverage.Cursor
@@ -76,19 +76,19 @@ type taker struct {
 	shard  int
 	owner  string
 	ttl    time.Duration
-	start  relay.Start
+	start  storage.Start
 	shared bool // it works for a batch, and leaves out what could delay that
 }
 
 // Acquire takes the lease on one shard of one route and loads its state. earlier is the result of
 // [Cursor.Stood] for this process's previous Cursor on the shard, or nil if there was none.
 //
-// The error is relay.ErrHeld if another owner holds the lease, and wraps ErrNoSchema if the message
-// table is missing. A *relay.ShardError describes either a problem that an operator must repair
+// The error is storage.ErrHeld if another owner holds the lease, and wraps ErrNoSchema if the message
+// table is missing. A *storage.ShardError describes either a problem that an operator must repair
 // first, or one that Acquire has just repaired itself. After the repair, the next call succeeds.
 //
 // Applications do not need it.
-func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earlier *Stood) (*Cursor, error) {
+func Acquire(ctx context.Context, db DB, schema Schema, claim storage.Claim, earlier *Stood) (*Cursor, error) {
 	t := taker{schema: schema, shard: claim.Shard, owner: claim.Owner, ttl: claim.TTL, start: claim.Start}
 	r := request{claim: claim, earlier: earlier}
 	a, err := batching.Do(ctx, queueOf(db), t, r,
@@ -98,14 +98,14 @@ func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earli
 	case err != nil:
 		return nil, acquireError(claim, err)
 	case a.err == nil && a.cursor.repaired != nil: // an error is the way to the relay's log, and to status
-		return nil, errors.Join(&relay.ShardError{Err: a.cursor.repaired}, a.cursor.Close(ctx))
+		return nil, errors.Join(&storage.ShardError{Err: a.cursor.repaired}, a.cursor.Close(ctx))
 	case a.err == nil:
 		claim.Request.Grant(a.cursor.claim.Topics)
 	}
 	return a.cursor, a.err
 }
 
-func acquireError(claim relay.Claim, err error) error {
+func acquireError(claim storage.Claim, err error) error {
 	return fmt.Errorf("acquire shard %d of route %s: %w", claim.Shard, claim.Route, err)
 }
 
@@ -125,7 +125,7 @@ func (t taker) alone(ctx context.Context, db DB, r request) (answer, error) {
 		})
 	})
 	if taken[route] == nil {
-		return answer{err: relay.ErrHeld}, err
+		return answer{err: storage.ErrHeld}, err
 	}
 	return answer{cursor: taken[route]}, err
 }
@@ -173,8 +173,8 @@ func (t taker) removeHeld(ctx context.Context, db DB, wanted map[string]*request
 		if r.exists, r.unserved = true, owner == ""; !held {
 			return nil
 		}
-		if refused[route] = relay.ErrHeld; tooLong {
-			refused[route] = &relay.ShardError{Err: acquireError(r.claim, fmt.Errorf("%q has the lease until %s, longer than any relay requests; if no relay uses it, run: "+
+		if refused[route] = storage.ErrHeld; tooLong {
+			refused[route] = &storage.ShardError{Err: acquireError(r.claim, fmt.Errorf("%q has the lease until %s, longer than any relay requests; if no relay uses it, run: "+
 				"UPDATE %s SET lease_until = '-infinity' WHERE route = '%s' AND shard = %d", owner, until, t.schema.Table("cursor"), quoteLiteral(route), t.shard))}
 		}
 		return nil

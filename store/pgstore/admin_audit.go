@@ -12,8 +12,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/auditroutes"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -208,7 +208,7 @@ func (a *Admin) History(ctx context.Context, at admin.Place, id uuid.UUID) (h ad
 			return err
 		}
 		if receipts {
-			batch.Queue(a.schema.sql(receiptsSQL), at.Shard, at.Seq, at.Seq%relay.ReceiptSlots, id.String()).Query(collect(&h.Receipts, pgx.RowToStructByPos))
+			batch.Queue(a.schema.sql(receiptsSQL), at.Shard, at.Seq, at.Seq%storage.ReceiptSlots, id.String()).Query(collect(&h.Receipts, pgx.RowToStructByPos))
 		}
 		actions, err := a.may(ctx, tx, "SELECT", "audit", "audit_part")
 		if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -57,7 +57,7 @@ func TestStatusReadsFewOfManyFailedMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := status.Routes[0]
-	if n, more := r.Count(outbox.StateFailed); n != 200 || !more || r.LastError != "refused" || status.Unknown != nil {
+	if n, more := r.Count(stored.StateFailed); n != 200 || !more || r.LastError != "refused" || status.Unknown != nil {
 		t.Errorf("%d failed, more %v, last error %q, unknown %v", n, more, r.LastError, status.Unknown)
 	}
 	checked := 0

@@ -15,9 +15,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -119,9 +119,9 @@ func TestOperatorsStatementsAreBounded(t *testing.T) {
 	}
 	var one admin.Item
 	for _, f := range []admin.Filter{
-		{}, {States: []outbox.State{outbox.StateFailed}}, {States: []outbox.State{outbox.StateBlocked, outbox.StateRetrying}, Topic: "t17"},
-		{States: []outbox.State{outbox.StatePending}, Key: new("none")}, {States: []outbox.State{outbox.StateSent}, Type: "none"},
-		{Since: status.At.Add(-time.Hour)}, {States: []outbox.State{outbox.StateDiscarded}},
+		{}, {States: []stored.State{stored.StateFailed}}, {States: []stored.State{stored.StateBlocked, stored.StateRetrying}, Topic: "t17"},
+		{States: []stored.State{stored.StatePending}, Key: new("none")}, {States: []stored.State{stored.StateSent}, Type: "none"},
+		{Since: status.At.Add(-time.Hour)}, {States: []stored.State{stored.StateDiscarded}},
 	} {
 		for shard := range 2 {
 			for _, after := range []int64{0, int64(rows / 8)} {
@@ -240,7 +240,7 @@ func TestTheViewAgreesWithTheLists(t *testing.T) {
 		t.Fatal(err)
 	}
 	var listed []string
-	states := map[outbox.State]int{}
+	states := map[stored.State]int{}
 	q := admin.Query{Limit: 977}
 	for {
 		page, err := admin.New(pgstore.NewAdmin(pool, "")).List(t.Context(), q)
@@ -260,7 +260,7 @@ func TestTheViewAgreesWithTheLists(t *testing.T) {
 			t.Fatalf("the view has %d messages, the list %d; number %d: %q, %q", len(viewed), len(listed), i, viewed[min(i, len(viewed)-1)], listed[min(i, len(listed)-1)])
 		}
 	}
-	for _, s := range []outbox.State{outbox.StateSent, outbox.StatePending, outbox.StateFailed, outbox.StateRetrying, outbox.StateBlocked, admin.Unknown} {
+	for _, s := range []stored.State{stored.StateSent, stored.StatePending, stored.StateFailed, stored.StateRetrying, stored.StateBlocked, admin.Unknown} {
 		if states[s] == 0 {
 			t.Errorf("no message is %s: %v", s, states)
 		}
@@ -275,13 +275,13 @@ func TestTopicPatternsInSQL(t *testing.T) {
 		t.Fatal(err)
 	}
 	patterns := []string{"a", "a.b", "*", "a.*", "*.b", "a.**", "**.b", "a*", "a**b", "a***", "[a]", `a\b`, "a.b|c", "(a)", "^a$", "a+", "a?", "{a}", "é*", "*\n", "a b"}
-	topics := []string{"a", "b", "a.b", "a.b.c", "ab", "aXb", "a.b|c", "[a]", `a\b`, "(a)", "^a$", "a+", "a?", "{a}", "éé", "é.x", "x\n", "x.\n", "A", "a b", "a\n.b", "***", "*"}
+	names := []string{"a", "b", "a.b", "a.b.c", "ab", "aXb", "a.b|c", "[a]", `a\b`, "(a)", "^a$", "a+", "a?", "{a}", "éé", "é.x", "x\n", "x.\n", "A", "a b", "a\n.b", "***", "*"}
 	for _, p := range patterns {
-		match, err := relay.Matcher([]string{p})
+		match, err := topics.Matcher([]string{p})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, topic := range topics {
+		for _, topic := range names {
 			var got bool
 			if err := pool.QueryRow(t.Context(), `SELECT postrider.takes_topic(ARRAY[$1::text], $2)`, p, topic).Scan(&got); err != nil {
 				t.Fatalf("%q: %v", p, err)

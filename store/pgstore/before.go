@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 const (
@@ -26,18 +26,18 @@ const (
 
 // Before returns the other routes that have already read messages with these topics, which the new
 // route would read again. It returns nothing if route has already started reading. See
-// relay.Store. Applications do not need it.
-func Before(ctx context.Context, db DB, schema Schema, shards int, route string, topics []string) (all []relay.Predecessor, err error) {
+// storage.Store. Applications do not need it.
+func Before(ctx context.Context, db DB, schema Schema, shards int, route string, topics []string) (all []storage.Predecessor, err error) {
 	var nothing bool
 	if err := db.QueryRow(ctx, schema.sql(nothingToCountSQL), route).Scan(&nothing); err != nil || nothing {
 		return nil, err
 	}
 	for shard := range shards {
-		rows, err := db.Query(ctx, schema.LogSQL(countSharedSQL, shard), topics, relay.MostBefore)
+		rows, err := db.Query(ctx, schema.LogSQL(countSharedSQL, shard), topics, storage.MostBefore)
 		if err != nil {
 			return nil, err
 		}
-		var p relay.Predecessor
+		var p storage.Predecessor
 		if _, err := pgx.ForEachRow(rows, []any{&p.Route, &p.Messages}, func() error { all = p.AddTo(all); return nil }); err != nil {
 			return nil, err
 		}

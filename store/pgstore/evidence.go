@@ -12,7 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/prove/planted"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // Absence needs evidence. A number that is missing in a message table counts as rolled back, and a
@@ -220,7 +220,7 @@ func stoppingError(problems []admin.LogProblem) error {
 	if texts == nil || planted.Is(planted.HiddenIsDead) {
 		return nil
 	}
-	return &relay.ShardError{Err: errors.New(strings.Join(texts, "; "))}
+	return &storage.ShardError{Err: errors.New(strings.Join(texts, "; "))}
 }
 
 // ErrStandby means that the server is a standby. A relay cannot write there, and would treat every

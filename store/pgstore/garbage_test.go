@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-func claimOf(owner string) relay.Claim {
-	return relay.Claim{Route: "route", Owner: owner, TTL: time.Minute, Topics: []string{"**"}}
+func claimOf(owner string) storage.Claim {
+	return storage.Claim{Route: "route", Owner: owner, TTL: time.Minute, Topics: []string{"**"}}
 }
 
 // insertParked is a row, but for its state, whether it closes and when it is due.
@@ -65,7 +65,7 @@ func TestGarbageInACursor(t *testing.T) {
 		t.Fatal(err)
 	}
 	exec(t, pool, `WITH m AS (UPDATE postrider.mark SET token = gen_random_uuid()) UPDATE postrider.cursor SET token = gen_random_uuid()`)
-	if _, err := first.Settle(t.Context(), pgstore.Progress{}, nil); err != relay.ErrFenced {
+	if _, err := first.Settle(t.Context(), pgstore.Progress{}, nil); err != storage.ErrFenced {
 		t.Errorf("a settle after the token was changed: %v", err)
 	}
 

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // A position belongs to one history. After a failover, two servers can have the same cursor with
@@ -40,7 +40,7 @@ var errOtherHistory = errors.New("the database failed over, restarted or lost re
 func (c *Cursor) DB() DB { return leaseDB{c} }
 
 // whyLost returns the reason why a statement did not find the lease. The error wraps
-// relay.ErrFenced if another relay has the lease.
+// storage.ErrFenced if another relay has the lease.
 func (c *Cursor) whyLost(ctx context.Context) (rowDeleted bool, err error) {
 	var ours, revoked bool
 	err = c.pool.QueryRow(ctx, c.schema.sql(whyLostSQL), c.claim.Route, c.claim.Shard, c.token).Scan(&ours, &rowDeleted, &revoked)
@@ -53,7 +53,7 @@ func (c *Cursor) whyLost(ctx context.Context) (rowDeleted bool, err error) {
 	if revoked {
 		return false, errRevoked
 	}
-	return rowDeleted, relay.ErrFenced
+	return rowDeleted, storage.ErrFenced
 }
 
 // leaseDB sends the proof before each statement, in the same batch. That takes no further round

@@ -8,8 +8,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/relay"
 )
 
 // Gaps are safe only while the sequence issues numbers in order, and each after its transaction has an id. So
@@ -107,7 +107,7 @@ func CheckLog(ctx context.Context, db Querier, schema Schema, shard int) error {
 	return stoppingError(problems)
 }
 
-func logError(p admin.LogProblem) error { return &relay.ShardError{Err: errors.New(problemText(p))} }
+func logError(p admin.LogProblem) error { return &storage.ShardError{Err: errors.New(problemText(p))} }
 
 // problemText returns the problem for an error. A log would cut a long script off, so it is left out.
 func problemText(p admin.LogProblem) string {

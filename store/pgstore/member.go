@@ -15,8 +15,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/outdated"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -52,16 +52,16 @@ const (
 
 // Look registers the relay or renews its registration, and returns the roster: the running relays
 // and the paused routes. It writes only if the relay's row is missing or out of date, or if a third
-// of ttl has passed since the last write, so most calls use no transaction id. See relay.Store.
+// of ttl has passed since the last write, so most calls use no transaction id. See storage.Store.
 //
 // The error wraps ErrNewerSchema if a later version has migrated the tables and this version cannot
 // use them. Such a relay must not be on the roster, because it cannot acquire a shard.
 //
 // Applications do not need it.
-func Look(ctx context.Context, db DB, schema Schema, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+func Look(ctx context.Context, db DB, schema Schema, self storage.Member, ttl time.Duration) (storage.Roster, error) {
 	roster, known, fresh, err := readRoster(ctx, db, schema, self, ttl)
 	if err != nil {
-		return relay.Roster{}, fmt.Errorf("read the running relays: %w", err)
+		return storage.Roster{}, fmt.Errorf("read the running relays: %w", err)
 	}
 	if !known {
 		roster.Members = append(roster.Members, self) // it joins after all others
@@ -74,21 +74,21 @@ func Look(ctx context.Context, db DB, schema Schema, self relay.Member, ttl time
 		routes = []string{} // the column takes no NULL
 	}
 	if _, err := db.Exec(ctx, schema.sql(joinSQL), self.Owner, routes, ttl.Microseconds()); err != nil {
-		return relay.Roster{}, fmt.Errorf("register this relay: %w", err)
+		return storage.Roster{}, fmt.Errorf("register this relay: %w", err)
 	}
 	// A later version may have migrated the tables, and emptied the roster, since it was read.
 	if err := checkNotShutOut(ctx, db, schema); err != nil {
 		if errors.Is(err, ErrNewerSchema) {
 			err = errors.Join(err, Leave(ctx, db, schema, self.Owner))
 		}
-		return relay.Roster{}, fmt.Errorf("read the running relays again: %w", err)
+		return storage.Roster{}, fmt.Errorf("read the running relays again: %w", err)
 	}
 	return roster, nil
 }
 
 // readRoster reads which relays are at work. known is true if the relay itself is among them.
 // fresh is true if its row can stay as it is.
-func readRoster(ctx context.Context, db DB, schema Schema, self relay.Member, ttl time.Duration) (roster relay.Roster, known, fresh bool, err error) {
+func readRoster(ctx context.Context, db DB, schema Schema, self storage.Member, ttl time.Duration) (roster storage.Roster, known, fresh bool, err error) {
 	rows, err := db.Query(ctx, schema.sql(rosterSQL), ttl.Microseconds())
 	if err != nil {
 		return roster, false, false, err
@@ -105,7 +105,7 @@ func readRoster(ctx context.Context, db DB, schema Schema, self relay.Member, tt
 			roster.Paused = append(roster.Paused, name)
 			return nil
 		}
-		m := relay.Member{Owner: name, Routes: serves}
+		m := storage.Member{Owner: name, Routes: serves}
 		if name == self.Owner {
 			m, known, fresh = self, true, young && slices.Equal(serves, self.Routes)
 		}
@@ -124,7 +124,7 @@ func checkShards(served int, stored []string) error {
 	return outdated.Resharded{From: served, To: shards}
 }
 
-// Leave removes the relay's registration. See relay.Store. Applications do not need it.
+// Leave removes the relay's registration. See storage.Store. Applications do not need it.
 func Leave(ctx context.Context, db DB, schema Schema, owner string) error {
 	if _, err := db.Exec(ctx, schema.sql(leaveSQL), owner); err != nil {
 		return fmt.Errorf("deregister this relay: %w", err)
@@ -151,9 +151,9 @@ const (
 		WHERE expires > clock_timestamp() AND report IS NOT NULL AND reported_at IS NOT NULL ORDER BY owner COLLATE "C"`
 )
 
-// Report stores a relay's report of its current problems and traffic. See relay.Store.
+// Report stores a relay's report of its current problems and traffic. See storage.Store.
 // Applications do not need it.
-func Report(ctx context.Context, db DB, schema Schema, owner string, r relay.Report) error {
+func Report(ctx context.Context, db DB, schema Schema, owner string, r storage.Report) error {
 	text, err := json.Marshal(r)
 	if err == nil {
 		_, err = db.Exec(ctx, schema.sql(reportSQL), owner, string(text))

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -14,9 +14,9 @@ import (
 func TestLookingSeldomWrites(t *testing.T) {
 	t.Parallel()
 	pool := migrated(t, pgstore.Options{})
-	look := func(owner string) relay.Roster {
+	look := func(owner string) storage.Roster {
 		t.Helper()
-		roster, err := pgstore.Look(t.Context(), pool, "", relay.Member{Owner: owner, Routes: []string{"route"}}, time.Hour)
+		roster, err := pgstore.Look(t.Context(), pool, "", storage.Member{Owner: owner, Routes: []string{"route"}}, time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestLookingSeldomWrites(t *testing.T) {
 		t.Errorf("on the roster are %+v", members)
 	}
 	members := look("two").Members
-	if !slices.ContainsFunc(members, func(m relay.Member) bool { return m.Owner == "one" && len(m.Routes) == 1 }) {
+	if !slices.ContainsFunc(members, func(m storage.Member) bool { return m.Owner == "one" && len(m.Routes) == 1 }) {
 		t.Errorf("routes that somebody changed were not restored: %+v", members)
 	}
 }
@@ -60,7 +60,7 @@ func TestDeadMembersAreForgotten(t *testing.T) {
 	exec(t, pool, `INSERT INTO postrider.member (owner, routes, expires)
 		SELECT 'dead ' || i, '{}'::text[], clock_timestamp() - interval '61 seconds' FROM generate_series(1, 100) AS i
 		UNION ALL SELECT 'just dead', '{}', clock_timestamp()`)
-	roster, err := pgstore.Look(t.Context(), pool, "", relay.Member{Owner: "alive"}, time.Minute)
+	roster, err := pgstore.Look(t.Context(), pool, "", storage.Member{Owner: "alive"}, time.Minute)
 	if err != nil || len(roster.Members) != 1 {
 		t.Fatalf("%+v, %v", roster, err)
 	}

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 )
 
 // formatMultirange returns a set in the text form of PostgreSQL's int8multirange.
@@ -34,7 +34,7 @@ func parseMultirange(text string) (numset.Set, error) {
 		if text == "{}" {
 			return set, nil
 		}
-		return set, &relay.ShardError{Err: fmt.Errorf("unexpected set of numbers %q", text)}
+		return set, &storage.ShardError{Err: fmt.Errorf("unexpected set of numbers %q", text)}
 	}
 	body = strings.TrimSuffix(body, ")}")
 	for part := range strings.SplitSeq(body, "),[") {
@@ -42,7 +42,7 @@ func parseMultirange(text string) (numset.Set, error) {
 		a, err1 := strconv.ParseInt(first, 10, 64)
 		b, err2 := strconv.ParseInt(end, 10, 64)
 		if err1 != nil || err2 != nil {
-			return set, &relay.ShardError{Err: fmt.Errorf("unexpected range %q in a set of numbers", part)}
+			return set, &storage.ShardError{Err: fmt.Errorf("unexpected range %q in a set of numbers", part)}
 		}
 		set.Add(a, b-1)
 	}

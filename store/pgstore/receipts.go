@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // keepReceiptsSQL needs DISTINCT, because one statement cannot change a row twice.
@@ -15,14 +15,14 @@ const keepReceiptsSQL = `INSERT INTO {s}.receipt (shard, slot, route, seq, id, s
 	SET seq = excluded.seq, id = excluded.id, sent_at = excluded.sent_at, destination = excluded.destination, broker_id = excluded.broker_id`
 
 // KeepReceipts stores the destination and the broker's id of sent messages. See
-// relay.Store. Applications do not need it.
-func KeepReceipts(ctx context.Context, db DB, schema Schema, route string, shard int, receipts []relay.Receipt) error {
+// storage.Store. Applications do not need it.
+func KeepReceipts(ctx context.Context, db DB, schema Schema, route string, shard int, receipts []storage.Receipt) error {
 	n := len(receipts)
 	seqs, ids, destinations, brokerIDs := make([]int64, n), make([]string, n), make([]string, n), make([]string, n)
 	for i, r := range receipts {
 		seqs[i], ids[i], destinations[i], brokerIDs[i] = r.Seq, r.ID.String(), errorText(r.Destination), errorText(r.BrokerID)
 	}
-	if _, err := db.Exec(ctx, schema.sql(keepReceiptsSQL), route, shard, relay.ReceiptSlots, seqs, ids, destinations, brokerIDs); err != nil {
+	if _, err := db.Exec(ctx, schema.sql(keepReceiptsSQL), route, shard, storage.ReceiptSlots, seqs, ids, destinations, brokerIDs); err != nil {
 		return fmt.Errorf("store %d receipts: %w", n, err)
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -113,7 +113,7 @@ func TestReshardMovesWhatRefersToAMessage(t *testing.T) {
 	if got := textOf(t, pool, `SELECT concat(count(DISTINCT shard), ' ', sum(cardinality(seqs))) FROM postrider.audit_part`); got != "4 30" {
 		t.Errorf("shards and messages of the audit entry: %s", got)
 	}
-	if _, err := cursor.DB().Exec(t.Context(), `SELECT 1`); !errors.Is(err, relay.ErrFenced) {
+	if _, err := cursor.DB().Exec(t.Context(), `SELECT 1`); !errors.Is(err, storage.ErrFenced) {
 		t.Errorf("a frozen relay's statement: %v", err)
 	}
 }

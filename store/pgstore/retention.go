@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/sweep"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -139,13 +139,13 @@ func NewCleaner(db DB, schema Schema, shards int) *Cleaner {
 }
 
 // Clean deletes messages that are older than the retention: from one page of each shard's message table,
-// and from one page of parked messages. See relay.Store. Applications do not need it.
-func (c *Cleaner) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {
+// and from one page of parked messages. See storage.Store. Applications do not need it.
+func (c *Cleaner) Clean(ctx context.Context, keep storage.Retention) (storage.Cleaned, error) {
 	return sweep.Clean(ctx, sweep.Tables{Shards: len(c.shards), CleanLog: c.cleanLog, CleanParked: c.cleanParked}, keep)
 }
 
 // cleanLog deletes one page of a shard's message table, in a transaction of its own.
-func (c *Cleaner) cleanLog(ctx context.Context, shard int, keep relay.Retention) (deleted int64, more bool, err error) {
+func (c *Cleaner) cleanLog(ctx context.Context, shard int, keep storage.Retention) (deleted int64, more bool, err error) {
 	s := &c.shards[shard]
 	begun := time.Now()
 	err = c.schema.write(ctx, c.db, pgtx.Bookkeeping, func(tx pgx.Tx) error {
@@ -212,7 +212,7 @@ type cleanedPage struct {
 }
 
 // deletePage deletes those of the first messages of the page that have an outcome and are old enough.
-func (c *Cleaner) deletePage(ctx context.Context, tx pgx.Tx, shard int, page sweep.Page, keep relay.Retention) (p cleanedPage, err error) {
+func (c *Cleaner) deletePage(ctx context.Context, tx pgx.Tx, shard int, page sweep.Page, keep storage.Retention) (p cleanedPage, err error) {
 	reader, limit := c.schema.coverage(tx), c.shards[shard].pageSize
 	s, err := coverage.ReadShard(ctx, reader, shard)
 	if err != nil {
@@ -289,7 +289,7 @@ const (
 )
 
 // cleanParked deletes one page of parked messages.
-func (c *Cleaner) cleanParked(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error) {
+func (c *Cleaner) cleanParked(ctx context.Context, keep storage.Retention) (deleted int64, more bool, err error) {
 	line, after, ok, err := c.parked.Next(func() ([]sweep.Line, error) { return c.parkedLines(ctx, keep) })
 	if err != nil || !ok {
 		return 0, false, err
@@ -305,8 +305,8 @@ func (c *Cleaner) cleanParked(ctx context.Context, keep relay.Retention) (delete
 	return deleted, c.parked.Step(last, rows == cleanPage), nil
 }
 
-func (c *Cleaner) parkedLines(ctx context.Context, keep relay.Retention) ([]sweep.Line, error) {
-	return sweep.Lines(keep, func(state outbox.State) ([]sweep.Line, error) {
+func (c *Cleaner) parkedLines(ctx context.Context, keep storage.Retention) ([]sweep.Line, error) {
+	return sweep.Lines(keep, func(state stored.State) ([]sweep.Line, error) {
 		rows, err := c.db.Query(ctx, c.schema.sql(parkedLinesSQL), string(state))
 		if err != nil {
 			return nil, err

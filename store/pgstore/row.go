@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage/headers"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -78,17 +79,17 @@ func (d *LogDecoder) Decode(values [][]byte, m *outbox.Message) (seq int64, err 
 // StateAt returns the state of a new message (expired, scheduled or pending) at the time now, by
 // the server's clock. If m.CreatedAt is later than now, StateAt sets it to now. The relay relies on
 // that. Applications do not need it.
-func StateAt(now time.Time, m *outbox.Message) outbox.State {
+func StateAt(now time.Time, m *outbox.Message) stored.State {
 	if m.CreatedAt.After(now) {
 		m.CreatedAt = now
 	}
 	switch {
 	case !m.Expires.IsZero() && !m.Expires.After(now):
-		return outbox.StateExpired
+		return stored.StateExpired
 	case m.NotBefore.After(now):
-		return outbox.StateScheduled
+		return stored.StateScheduled
 	default:
-		return outbox.StatePending
+		return stored.StatePending
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/prove/planted"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // A settle that saves only progress commits asynchronously. One that parks messages commits as the server's
@@ -88,10 +88,10 @@ type Progress struct {
 
 // Settle saves the progress and the outcomes, and renews the lease, in one transaction. xid is the
 // id of that transaction. It is greater than the id of every transaction that got a sequence number
-// before the call. If another relay has taken over, the error wraps relay.ErrFenced and nothing is
+// before the call. If another relay has taken over, the error wraps storage.ErrFenced and nothing is
 // written. Settle also writes nothing on a server other than the one that granted the lease.
 // Applications do not need it.
-func (c *Cursor) Settle(ctx context.Context, p Progress, outcomes []relay.Outcome) (xid uint64, err error) {
+func (c *Cursor) Settle(ctx context.Context, p Progress, outcomes []storage.Outcome) (xid uint64, err error) {
 	sent := time.Now()
 	changes := parkedChangesOf(outcomes, c.claim.Hold)
 	if len(p.Gaps) == 0 && changes == nil {
@@ -102,7 +102,7 @@ func (c *Cursor) Settle(ctx context.Context, p Progress, outcomes []relay.Outcom
 			return err
 		})
 	}
-	if errors.Is(err, relay.ErrFenced) {
+	if errors.Is(err, storage.ErrFenced) {
 		return 0, c.fencedError(ctx)
 	}
 	if err != nil {
@@ -146,7 +146,7 @@ func (c *Cursor) settlePosition(ctx context.Context, p Progress) (uint64, error)
 		return w, err
 	})
 	if errors.Is(err, pgx.ErrNoRows) {
-		return 0, relay.ErrFenced
+		return 0, storage.ErrFenced
 	}
 	if err != nil {
 		return 0, err
@@ -159,7 +159,7 @@ func (c *Cursor) settlePosition(ctx context.Context, p Progress) (uint64, error)
 func (c *Cursor) settleWithRows(ctx context.Context, p Progress, changes *parkedChanges) (uint64, error) {
 	args := c.settleArgs(p)
 	xid, err := c.sendSettle(ctx, settleOrFailByCTIDSQL, append(args, c.ctid), p, changes)
-	if errors.Is(err, relay.ErrFenced) { // the row has moved, or another relay has it
+	if errors.Is(err, storage.ErrFenced) { // the row has moved, or another relay has it
 		xid, err = c.sendSettle(ctx, settleOrFailSQL, args, p, changes)
 	}
 	return xid, err
@@ -186,7 +186,7 @@ func (c *Cursor) sendSettle(ctx context.Context, statement string, args []any, p
 	}
 	err := c.pool.SendBatch(ctx, &batch).Close()
 	if sqlState(err) == divisionByZero {
-		return 0, relay.ErrFenced
+		return 0, storage.ErrFenced
 	}
 	if err != nil {
 		return 0, err
@@ -222,7 +222,7 @@ type parkedRows struct {
 	ids          []string // as text, which pgx can send in every mode
 }
 
-func (r *parkedRows) add(o *relay.Outcome, hold bool) {
+func (r *parkedRows) add(o *storage.Outcome, hold bool) {
 	d := &o.Delivery
 	r.seqs = append(r.seqs, d.Seq)
 	r.states = append(r.states, string(o.State))
@@ -241,16 +241,16 @@ func (r *parkedRows) add(o *relay.Outcome, hold bool) {
 
 // parkedChangesOf returns what the outcomes change among the parked messages. It returns nil if all
 // messages came from the message table and were sent.
-func parkedChangesOf(outcomes []relay.Outcome, hold bool) *parkedChanges {
+func parkedChangesOf(outcomes []storage.Outcome, hold bool) *parkedChanges {
 	var p parkedChanges
 	touched, refused := map[string]bool{}, map[string]bool{}
 	for i := range outcomes {
 		o := &outcomes[i]
 		d := &o.Delivery
 		switch {
-		case o.Returned(), o.State == outbox.StateSent && !d.Parked:
+		case o.Returned(), o.State == stored.StateSent && !d.Parked:
 			continue
-		case o.State == outbox.StateSent:
+		case o.State == stored.StateSent:
 			p.sent = append(p.sent, d.Seq)
 		case d.Parked:
 			p.fromParked.add(o, hold)
@@ -261,15 +261,15 @@ func parkedChangesOf(outcomes []relay.Outcome, hold bool) *parkedChanges {
 		if key == "" {
 			continue
 		}
-		waits := o.State == outbox.StateBlocked || o.State == outbox.StatePending
-		if waits && d.Place == relay.PlaceNext {
+		waits := o.State == stored.StateBlocked || o.State == stored.StatePending
+		if waits && d.Place == storage.PlaceNext {
 			p.newlyBlocked, p.scheduledBlocked = append(p.newlyBlocked, d.Seq), p.scheduledBlocked || d.Parked
 		}
 		if !touched[key] {
 			touched[key] = true
 			p.touchedKeys = append(p.touchedKeys, key)
 		}
-		if o.Closes(hold) && o.State != outbox.StateBlocked && !refused[key] {
+		if o.Closes(hold) && o.State != stored.StateBlocked && !refused[key] {
 			refused[key] = true
 			p.refusedKeys = append(p.refusedKeys, key)
 		}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -56,7 +56,7 @@ func (t taker) begin(ctx context.Context, tx pgx.Tx, created map[string]*Cursor,
 			return err
 		}
 	}
-	if fresh == nil || t.start != relay.StartNow {
+	if fresh == nil || t.start != storage.StartNow {
 		return nil
 	}
 	return t.startNow(ctx, tx, fresh)
@@ -103,7 +103,7 @@ const (
 )
 
 // Stood is the last known position of a lease whose cursor row was deleted. The next lease in the
-// same process resumes from it. Starting from the route's Start instead would, with relay.StartNow,
+// same process resumes from it. Starting from the route's Start instead would, with storage.StartNow,
 // skip unsent messages. Applications do not need it.
 type Stood struct {
 	pos, started, topicsFrom int64
@@ -127,19 +127,19 @@ func (c *Cursor) fencedError(ctx context.Context) (err error) {
 		return err // Close asks again
 	}
 	return fmt.Errorf("shard %d of route %s: its row in %s was deleted; the relay creates a new one and continues from %d "+
-		"(to start a route from the beginning, use 'postrider route remove'): %w", c.claim.Shard, c.claim.Route, c.schema.Table("cursor"), c.lastState.pos, relay.ErrFenced)
+		"(to start a route from the beginning, use 'postrider route remove'): %w", c.claim.Shard, c.claim.Route, c.schema.Table("cursor"), c.lastState.pos, storage.ErrFenced)
 }
 
 // resumeDeleted is for a cursor whose earlier row was deleted; see markedSQL. If this process had
 // the lease then, earlier is where it stood, and the cursor goes on there. Otherwise resumeDeleted
-// returns an error for relay.StartNow.
+// returns an error for storage.StartNow.
 func (c *Cursor) resumeDeleted(ctx context.Context, tx pgx.Tx, earlier *Stood) error {
 	switch {
 	case earlier != nil:
 		c.Pos, c.Unsettled = earlier.pos, earlier.unsettled.Clone()
 		c.lastState.started, c.lastState.topicsFrom = earlier.started, earlier.topicsFrom
 		return tx.QueryRow(ctx, c.schema.sql(resumeDeletedSQL), c.claim.Route, c.claim.Shard, c.token, earlier.pos, earlier.started, earlier.topicsFrom, formatMultirange(earlier.unsettled)).Scan(&c.ctid)
-	case c.claim.Start != relay.StartNow:
+	case c.claim.Start != storage.StartNow:
 		return nil // the route begins at the beginning, which loses nothing
 	}
 	return fmt.Errorf("its row in %s was deleted, so start: now could skip unsent messages. "+

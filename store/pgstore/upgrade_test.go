@@ -17,9 +17,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -241,7 +241,7 @@ func TestUpgradeThatLeavesThisVersionOut(t *testing.T) {
 			t.Errorf("%d rows in %s, %v", n, r, err)
 		}
 	}
-	if _, err := pgstore.Look(t.Context(), tr.pool, "", relay.Member{Owner: "late"}, time.Minute); !errors.Is(err, pgstore.ErrNewerSchema) {
+	if _, err := pgstore.Look(t.Context(), tr.pool, "", storage.Member{Owner: "late"}, time.Minute); !errors.Is(err, pgstore.ErrNewerSchema) {
 		t.Errorf("joining: %v", err)
 	}
 	store, err := poll.New(poll.Config{Pool: tr.pool})
@@ -287,7 +287,7 @@ func TestJoiningWhileALaterVersionMigrates(t *testing.T) {
 			t.Error(err)
 		}
 	}}
-	if _, err := pgstore.Look(t.Context(), db, "", relay.Member{Owner: "old"}, time.Minute); !errors.Is(err, pgstore.ErrNewerSchema) {
+	if _, err := pgstore.Look(t.Context(), db, "", storage.Member{Owner: "old"}, time.Minute); !errors.Is(err, pgstore.ErrNewerSchema) {
 		t.Errorf("joining: %v", err)
 	}
 	var n int
@@ -303,7 +303,7 @@ func TestNoLeaseOnTablesOfALaterVersion(t *testing.T) {
 	if _, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	claim := relay.Claim{Route: "orders", Owner: "old", TTL: time.Minute, Topics: []string{"**"}}
+	claim := storage.Claim{Route: "orders", Owner: "old", TTL: time.Minute, Topics: []string{"**"}}
 	if _, err := pgstore.Acquire(t.Context(), pool, "", claim, nil); err != nil {
 		t.Fatal(err)
 	}

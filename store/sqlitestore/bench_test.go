@@ -6,8 +6,9 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -50,7 +51,7 @@ func BenchmarkDrain(b *testing.B) {
 	const backlog = 100_000
 	s := open(b, filepath.Join(b.TempDir(), "outbox.db"), sqlitestore.Options{Shards: 1})
 	enqueueTx(b, s.DB(), outbox.NewWriter(sqlitestore.SQL{}), benchMessages(backlog))
-	var lease relay.Lease
+	var lease storage.Lease
 	left, route := 0, 0
 	b.ResetTimer()
 	for n := 0; n < b.N; {
@@ -70,9 +71,9 @@ func BenchmarkDrain(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		outcomes := make([]relay.Outcome, len(got))
+		outcomes := make([]storage.Outcome, len(got))
 		for i, d := range got {
-			outcomes[i] = relay.Outcome{Delivery: d, State: outbox.StateSent, Attempts: 1}
+			outcomes[i] = storage.Outcome{Delivery: d, State: stored.StateSent, Attempts: 1}
 		}
 		if err := lease.Settle(b.Context(), outcomes); err != nil {
 			b.Fatal(err)
@@ -98,15 +99,15 @@ func BenchmarkPark(b *testing.B) {
 		b.StopTimer()
 		enqueueTx(b, s.DB(), outbox.NewWriter(sqlitestore.SQL{}), msgs)
 		b.StartTimer()
-		for attempt, state := range []outbox.State{outbox.StateRetrying, outbox.StateRetrying, outbox.StateSent} {
-			var outcomes []relay.Outcome
+		for attempt, state := range []stored.State{stored.StateRetrying, stored.StateRetrying, stored.StateSent} {
+			var outcomes []storage.Outcome
 			for len(outcomes) < len(msgs) {
 				got, err := lease.Receive(b.Context(), len(msgs))
 				if err != nil {
 					b.Fatal(err)
 				}
 				for _, d := range got {
-					outcomes = append(outcomes, relay.Outcome{Delivery: d, State: state, Attempts: attempt + 1})
+					outcomes = append(outcomes, storage.Outcome{Delivery: d, State: state, Attempts: attempt + 1})
 				}
 			}
 			if err := lease.Settle(b.Context(), outcomes); err != nil {

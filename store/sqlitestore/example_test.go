@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -58,7 +58,7 @@ func Example() {
 	}
 
 	// What package relay does with a store:
-	lease, err := store.Acquire(ctx, relay.Claim{Route: "orders", Owner: "example", TTL: claim.TTL, Topics: []string{"**"}})
+	lease, err := store.Acquire(ctx, storage.Claim{Route: "orders", Owner: "example", TTL: claim.TTL, Topics: []string{"**"}})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -9,14 +9,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // restored is a store with a lease whose file a backup replaces. The backup was
 // taken while the same lease was held; what was enqueued since is lost with the file.
-func restored(t *testing.T, replace func(backup, path string)) (s *sqlitestore.Store, lease relay.Lease) {
+func restored(t *testing.T, replace func(backup, path string)) (s *sqlitestore.Store, lease storage.Lease) {
 	t.Helper()
 	folder := t.TempDir()
 	path, backup := filepath.Join(folder, "shop.db"), filepath.Join(folder, "backup.db")
@@ -26,7 +27,7 @@ func restored(t *testing.T, replace func(backup, path string)) (s *sqlitestore.S
 	got := receive(t, lease, "one", "two")
 	exec1(t, s.DB(), `VACUUM INTO '`+backup+`'`)
 	enqueue(t, s.DB(), "lost with the file")
-	if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	replace(backup, path)
@@ -103,7 +104,7 @@ func TestAMissingFileIsNotCreatedAnew(t *testing.T) {
 	s, _ := restored(t, func(_, path string) {
 		rename(t, path, path+".moved")
 	})
-	for what, err := range map[string]error{"the application": s.DB().Ping(), "clean": func() error { _, err := s.Clean(t.Context(), relay.Retention{}); return err }()} {
+	for what, err := range map[string]error{"the application": s.DB().Ping(), "clean": func() error { _, err := s.Clean(t.Context(), storage.Retention{}); return err }()} {
 		if err == nil || !strings.Contains(err.Error(), "was deleted or moved") {
 			t.Errorf("%s: %v", what, err)
 		}

@@ -7,27 +7,27 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // startingNow is a lease of a route that starts now, with one message sent, one
 // in hand and one not read.
-func startingNow(t *testing.T) (*sqlitestore.Store, string, relay.Claim, relay.Lease) {
+func startingNow(t *testing.T) (*sqlitestore.Store, string, storage.Claim, storage.Lease) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "outbox.db")
 	s := open(t, path, sqlitestore.Options{Shards: 1})
 	enqueue(t, s.DB(), "before")
 	now := claim
-	now.Start = relay.StartNow
+	now.Start = storage.StartNow
 	lease, err := s.Acquire(t.Context(), now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	enqueue(t, s.DB(), "sent", "in hand")
 	got := receive(t, lease, "sent", "in hand")
-	if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	enqueue(t, s.DB(), "not read")
@@ -41,7 +41,7 @@ func TestTheNextLeaseGoesOnWhereADeletedCursorStood(t *testing.T) {
 		s, _, now, lease := startingNow(t)
 		exec1(t, s.DB(), `DELETE FROM postrider_cursor`)
 		if settles {
-			if err := lease.Settle(t.Context(), nil); !errors.Is(err, relay.ErrFenced) || !strings.Contains(err.Error(), "was deleted") {
+			if err := lease.Settle(t.Context(), nil); !errors.Is(err, storage.ErrFenced) || !strings.Contains(err.Error(), "was deleted") {
 				t.Errorf("settle: %v", err)
 			}
 		}
@@ -66,7 +66,7 @@ func TestARemovedRouteBeginsAnew(t *testing.T) {
 	if _, err := admin.New(sqlitestore.NewAdmin(s.DB())).RemoveRoute(t.Context(), now.Route, true, "anna", ""); err != nil {
 		t.Fatal(err)
 	}
-	if err := lease.Settle(t.Context(), nil); !errors.Is(err, relay.ErrFenced) || strings.Contains(err.Error(), "deleted") {
+	if err := lease.Settle(t.Context(), nil); !errors.Is(err, storage.ErrFenced) || strings.Contains(err.Error(), "deleted") {
 		t.Errorf("settle: %v", err)
 	}
 	if err := lease.Close(t.Context()); err != nil {
@@ -88,16 +88,16 @@ func TestALeaseOfADeletedCursorStaysFenced(t *testing.T) {
 	if _, err := open(t, path, sqlitestore.Options{}).Acquire(t.Context(), now); err != nil {
 		t.Fatal(err)
 	}
-	if err := lease.Settle(t.Context(), nil); !errors.Is(err, relay.ErrFenced) {
+	if err := lease.Settle(t.Context(), nil); !errors.Is(err, storage.ErrFenced) {
 		t.Errorf("settle: %v", err)
 	}
 }
 
 func TestAnotherProcessSkipsNothingAfterADeletedCursor(t *testing.T) {
 	s, path, now, lease := startingNow(t)
-	fail := func(d relay.Delivery) {
+	fail := func(d storage.Delivery) {
 		t.Helper()
-		if err := errors.Join(lease.Settle(t.Context(), []relay.Outcome{{Delivery: d, State: outbox.StateFailed}}), lease.Close(t.Context())); err != nil {
+		if err := errors.Join(lease.Settle(t.Context(), []storage.Outcome{{Delivery: d, State: stored.StateFailed}}), lease.Close(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -21,20 +21,20 @@ import (
 func TestNoRepairLosesAMessage(t *testing.T) {
 	const (
 		reset    = `DELETE FROM postrider_log_0; DELETE FROM sqlite_sequence`
-		sent     = outbox.StateSent
-		retrying = outbox.StateRetrying
-		blocked  = outbox.StateBlocked
+		sent     = stored.StateSent
+		retrying = stored.StateRetrying
+		blocked  = stored.StateBlocked
 	)
 	for _, test := range []struct {
 		name, sql   string
-		b, c        outbox.State // of the old messages a, b, c and d, the others were sent
+		b, c        stored.State // of the old messages a, b, c and d, the others were sent
 		want, other string       // what the route receives, and a route that had sent only a
 		stopped     bool         // only a relay that starts can see it
 	}{
 		{"a reset", reset, sent, sent, "x y z", "x y z", false},
 		{"parked messages have the numbers", reset, retrying, retrying, "b c x y z", "x y z", false},
 		{"a blocked message has the number", reset + `; UPDATE postrider_parked SET changed_at = 0`, retrying, blocked, "b x y z", "x y z", false},
-		{"a position ahead", `UPDATE postrider_cursor SET pos = 500 WHERE route = 'route'`, outbox.StateFailed, sent, "a c d x y z", "a b c d x y z", true},
+		{"a position ahead", `UPDATE postrider_cursor SET pos = 500 WHERE route = 'route'`, stored.StateFailed, sent, "a c d x y z", "a b c d x y z", true},
 		{"a position far ahead", `UPDATE postrider_cursor SET pos = 9223372036854775807 WHERE route = 'route'`, retrying, blocked, "b c a d x y z", "a b c d x y z", true},
 	} {
 		for _, running := range slices.Compact([]bool{false, !test.stopped}) {
@@ -51,11 +51,11 @@ func TestNoRepairLosesAMessage(t *testing.T) {
 				enqueue(t, s.DB(), "a")
 				other, err := s.Acquire(t.Context(), second)
 				check(err)
-				check(other.Settle(t.Context(), []relay.Outcome{{Delivery: receive(t, other, "a")[0], State: sent}}))
+				check(other.Settle(t.Context(), []storage.Outcome{{Delivery: receive(t, other, "a")[0], State: sent}}))
 				enqueue(t, s.DB(), "b", "c", "d")
 				lease := acquire(t, s)
 				old := receive(t, lease, "a", "b", "c", "d")
-				check(lease.Settle(t.Context(), []relay.Outcome{{Delivery: old[0], State: sent}, {Delivery: old[1], State: test.b}, {Delivery: old[2], State: test.c}, {Delivery: old[3], State: sent}}))
+				check(lease.Settle(t.Context(), []storage.Outcome{{Delivery: old[0], State: sent}, {Delivery: old[1], State: test.b}, {Delivery: old[2], State: test.c}, {Delivery: old[3], State: sent}}))
 
 				exec1(t, s.DB(), test.sql)
 				enqueue(t, s.DB(), "x", "y", "z")
@@ -74,13 +74,13 @@ func TestNoRepairLosesAMessage(t *testing.T) {
 				} else {
 					_, err = s.Acquire(ctx, claim)
 				}
-				if _, ok := errors.AsType[*relay.ShardError](err); !ok || !strings.Contains(err.Error(), "the relay has repaired this") {
+				if _, ok := errors.AsType[*storage.ShardError](err); !ok || !strings.Contains(err.Error(), "the relay has repaired this") {
 					t.Fatalf("the relay says %v", err)
 				}
 				if p := problems(); p != nil {
 					t.Errorf("afterwards status says %+v", p)
 				}
-				if err := other.Settle(ctx, nil); !errors.Is(err, relay.ErrFenced) {
+				if err := other.Settle(ctx, nil); !errors.Is(err, storage.ErrFenced) {
 					t.Errorf("the other route can write its old position back: %v", err)
 				}
 
@@ -94,13 +94,13 @@ func TestNoRepairLosesAMessage(t *testing.T) {
 						ds, err := lease.Receive(ctx, 1)
 						check(err)
 						switch d := ds[0]; {
-						case d.State == outbox.StateFailed: // it was deleted, and had no copy
+						case d.State == stored.StateFailed: // it was deleted, and had no copy
 						case d.Parked:
 							parked = append(parked, d.Message.Type)
 						default:
 							others = append(others, d.Message.Type)
 						}
-						check(lease.Settle(ctx, []relay.Outcome{{Delivery: ds[0], State: sent}}))
+						check(lease.Settle(ctx, []storage.Outcome{{Delivery: ds[0], State: sent}}))
 					}
 					if got := strings.Join(append(parked, others...), " "); got != want+" last" {
 						t.Errorf("%s has received %s, want %s last", route, got, want)
@@ -116,7 +116,7 @@ func TestALostSequenceRepeatsNothing(t *testing.T) {
 	s := open(t, filepath.Join(t.TempDir(), "outbox.db"), sqlitestore.Options{Shards: 1})
 	enqueue(t, s.DB(), "a", "b")
 	lease := acquire(t, s)
-	if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: receive(t, lease, "a", "b")[0], State: outbox.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: receive(t, lease, "a", "b")[0], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	exec1(t, s.DB(), `DELETE FROM sqlite_sequence`)

@@ -28,7 +28,7 @@ func (o Options) check() error {
 	return nil
 }
 
-// Store is an outbox in one SQLite file. It implements relay.Store, and is safe for concurrent use. Any number
+// Store is an outbox in one SQLite file. It implements storage.Store, and is safe for concurrent use. Any number
 // of processes on one machine may have the same file open.
 type Store struct {
 	*sharedStore

@@ -16,8 +16,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -35,7 +36,7 @@ func TestMain(m *testing.M) {
 // envOwner makes the test binary a process that owns a shard of that file.
 const envOwner = "POSTRIDER_TEST_OWNER"
 
-var claim = relay.Claim{Route: "route", Owner: "test", TTL: time.Minute, Topics: []string{"**"}}
+var claim = storage.Claim{Route: "route", Owner: "test", TTL: time.Minute, Topics: []string{"**"}}
 
 // enqueue commits messages with these types, all of one key.
 func enqueue(t *testing.T, db *sql.DB, types ...string) {
@@ -56,7 +57,7 @@ func enqueue(t *testing.T, db *sql.DB, types ...string) {
 	}
 }
 
-func acquire(t *testing.T, s *sqlitestore.Store) relay.Lease {
+func acquire(t *testing.T, s *sqlitestore.Store) storage.Lease {
 	t.Helper()
 	lease, err := s.Acquire(t.Context(), claim)
 	if err != nil {
@@ -65,11 +66,11 @@ func acquire(t *testing.T, s *sqlitestore.Store) relay.Lease {
 	return lease
 }
 
-func receive(t *testing.T, lease relay.Lease, want ...string) []relay.Delivery {
+func receive(t *testing.T, lease storage.Lease, want ...string) []storage.Delivery {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	var got []relay.Delivery
+	var got []storage.Delivery
 	for len(got) < len(want) {
 		ds, err := lease.Receive(ctx, len(want)-len(got))
 		if err != nil {
@@ -83,7 +84,7 @@ func receive(t *testing.T, lease relay.Lease, want ...string) []relay.Delivery {
 	return got
 }
 
-func types(ds []relay.Delivery) []string {
+func types(ds []storage.Delivery) []string {
 	var all []string
 	for _, d := range ds {
 		all = append(all, d.Message.Type)
@@ -105,7 +106,7 @@ func ownUntilKilled(path string) error {
 	if err != nil {
 		return err
 	}
-	var got []relay.Delivery
+	var got []storage.Delivery
 	for len(got) < 5 {
 		ds, err := lease.Receive(ctx, 5-len(got))
 		if err != nil {
@@ -113,8 +114,8 @@ func ownUntilKilled(path string) error {
 		}
 		got = append(got, ds...)
 	}
-	if err := lease.Settle(ctx, []relay.Outcome{
-		{Delivery: got[1], State: outbox.StateSent}, {Delivery: got[3], State: outbox.StateSent},
+	if err := lease.Settle(ctx, []storage.Outcome{
+		{Delivery: got[1], State: stored.StateSent}, {Delivery: got[3], State: stored.StateSent},
 	}); err != nil {
 		return err
 	}
@@ -152,10 +153,10 @@ func TestKilledProcess(t *testing.T) {
 	}
 	_ = owner.Wait() // "signal: killed"
 
-	var lease relay.Lease
+	var lease storage.Lease
 	for end := time.Now().Add(2 * time.Minute); lease == nil; {
 		lease, err = s.Acquire(t.Context(), claim)
-		if err != nil && (!errors.Is(err, relay.ErrHeld) || time.Now().After(end)) {
+		if err != nil && (!errors.Is(err, storage.ErrHeld) || time.Now().After(end)) {
 			t.Fatal(err)
 		}
 	}
@@ -170,7 +171,7 @@ func TestNumbersAreNotReused(t *testing.T) {
 	lease := acquire(t, s)
 	enqueue(t, s.DB(), "a")
 	got := receive(t, lease, "a")
-	if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0")
@@ -212,7 +213,7 @@ func TestDamageIsReported(t *testing.T) {
 			enqueue(t, s.DB(), "a", "b")
 			lease := acquire(t, s)
 			got := receive(t, lease, "a", "b")
-			if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
+			if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
 				t.Fatal(err)
 			}
 			exec1(t, unchecked(t, path), c.damage)
@@ -233,15 +234,15 @@ func TestRetriedFollowerIsCopied(t *testing.T) {
 	enqueue(t, s.DB(), "a", "b")
 	lease := acquire(t, s)
 	got := receive(t, lease, "a", "b")
-	settle := func(outcomes ...relay.Outcome) {
+	settle := func(outcomes ...storage.Outcome) {
 		t.Helper()
 		if err := lease.Settle(t.Context(), outcomes); err != nil {
 			t.Fatal(err)
 		}
 	}
-	settle(relay.Outcome{Delivery: got[0], State: outbox.StateRetrying}, relay.Outcome{Delivery: got[1], State: outbox.StateBlocked})
-	settle(relay.Outcome{Delivery: receive(t, lease, "a")[0], State: outbox.StateSent})
-	settle(relay.Outcome{Delivery: receive(t, lease, "b")[0], State: outbox.StateRetrying})
+	settle(storage.Outcome{Delivery: got[0], State: stored.StateRetrying}, storage.Outcome{Delivery: got[1], State: stored.StateBlocked})
+	settle(storage.Outcome{Delivery: receive(t, lease, "a")[0], State: stored.StateSent})
+	settle(storage.Outcome{Delivery: receive(t, lease, "b")[0], State: stored.StateRetrying})
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0")
 	receive(t, lease, "b")
 }
@@ -253,7 +254,7 @@ func TestSettleWaitsForTheWriter(t *testing.T) {
 	enqueue(t, s.DB(), "a")
 	lease := acquire(t, s)
 	got := receive(t, lease, "a")
-	outcomes := []relay.Outcome{{Delivery: got[0], State: outbox.StateSent}}
+	outcomes := []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}
 
 	tx, err := s.DB().BeginTx(t.Context(), nil)
 	if err != nil {

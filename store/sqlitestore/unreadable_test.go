@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -48,21 +48,21 @@ func TestUnreadableRowFails(t *testing.T) {
 			lease := acquire(t, s)
 			got := receive(t, lease, "a", "bad", "c")
 			wantUnreadable(t, got[1], c.says)
-			if err := lease.Settle(t.Context(), []relay.Outcome{outcomeOf(got[1])}); err != nil {
+			if err := lease.Settle(t.Context(), []storage.Outcome{outcomeOf(got[1])}); err != nil {
 				t.Fatal(err)
 			}
 			wantFailed(t, s.DB(), 2, c.says)
 			// It is not read again, by the next owner either.
 			lease = acquire(t, s)
 			got = receive(t, lease, "a", "c")
-			if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateSent}, {Delivery: got[1], State: outbox.StateSent}}); err != nil {
+			if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}, {Delivery: got[1], State: stored.StateSent}}); err != nil {
 				t.Fatal(err)
 			}
 			// When an operator has it tried again it fails again.
 			exec1(t, s.DB(), "UPDATE postrider_parked SET state = 'retrying', due = 0")
 			got = receive(t, lease, "bad")
 			wantUnreadable(t, got[0], c.says)
-			if err := lease.Settle(t.Context(), []relay.Outcome{outcomeOf(got[0])}); err != nil {
+			if err := lease.Settle(t.Context(), []storage.Outcome{outcomeOf(got[0])}); err != nil {
 				t.Fatal(err)
 			}
 			wantFailed(t, s.DB(), 2, c.says)
@@ -72,16 +72,16 @@ func TestUnreadableRowFails(t *testing.T) {
 
 // wantUnreadable checks that the delivery is one that only is to be settled as
 // failed, for that reason.
-func wantUnreadable(t *testing.T, d relay.Delivery, reason string) {
+func wantUnreadable(t *testing.T, d storage.Delivery, reason string) {
 	t.Helper()
-	if d.State != outbox.StateFailed || d.Released || !strings.Contains(d.Error, reason) {
+	if d.State != stored.StateFailed || d.Released || !strings.Contains(d.Error, reason) {
 		t.Fatalf("it came as state %q, released %v, with %q; want failed with %q", d.State, d.Released, d.Error, reason)
 	}
 }
 
 // outcomeOf settles a delivery as it came.
-func outcomeOf(d relay.Delivery) relay.Outcome {
-	return relay.Outcome{Delivery: d, State: d.State, Attempts: d.Attempts, Error: d.Error}
+func outcomeOf(d storage.Delivery) storage.Outcome {
+	return storage.Outcome{Delivery: d, State: d.State, Attempts: d.Attempts, Error: d.Error}
 }
 
 // Times that nobody means are no trouble.
@@ -93,10 +93,10 @@ func TestAbsurdTimes(t *testing.T) {
 	exec1(t, unchecked(t, path), "UPDATE postrider_log_0 SET not_before = -9223372036854775808, created_at = -9223372036854775808 WHERE seq = 2")
 	lease := acquire(t, s)
 	got := receive(t, lease, "a", "b")
-	if got[0].State != outbox.StateScheduled || got[1].State != outbox.StatePending {
+	if got[0].State != stored.StateScheduled || got[1].State != stored.StatePending {
 		t.Errorf("states %s, %s", got[0].State, got[1].State)
 	}
-	if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateScheduled}, {Delivery: got[1], State: outbox.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateScheduled}, {Delivery: got[1], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -118,7 +118,7 @@ func TestUnreadableRowHoldsItsKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := lease.Settle(t.Context(), []relay.Outcome{outcomeOf(receive(t, lease, "a", "bad", "c")[1])}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{outcomeOf(receive(t, lease, "a", "bad", "c")[1])}); err != nil {
 		t.Fatal(err)
 	}
 	wantFailed(t, s.DB(), 2, "id is not a UUID")
@@ -137,21 +137,21 @@ func TestBlockedMessageGoneFromTheLog(t *testing.T) {
 	enqueue(t, s.DB(), "a", "gone", "c")
 	lease := acquire(t, s)
 	got := receive(t, lease, "a", "gone", "c")
-	if err := lease.Settle(t.Context(), []relay.Outcome{
-		{Delivery: got[0], State: outbox.StateRetrying}, {Delivery: got[1], State: outbox.StateBlocked}, {Delivery: got[2], State: outbox.StateBlocked},
+	if err := lease.Settle(t.Context(), []storage.Outcome{
+		{Delivery: got[0], State: stored.StateRetrying}, {Delivery: got[1], State: stored.StateBlocked}, {Delivery: got[2], State: stored.StateBlocked},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: receive(t, lease, "a")[0], State: outbox.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: receive(t, lease, "a")[0], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0 WHERE seq = 2")
 	got = receive(t, lease, "", "c")
 	wantUnreadable(t, got[0], "deleted from the message table")
-	if got[0].Place != relay.PlaceKept || got[0].Message.Key != "k" {
+	if got[0].Place != storage.PlaceKept || got[0].Message.Key != "k" {
 		t.Errorf("it came with key %q at place %d", got[0].Message.Key, got[0].Place)
 	}
-	if err := lease.Settle(t.Context(), []relay.Outcome{outcomeOf(got[0])}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{outcomeOf(got[0])}); err != nil {
 		t.Fatal(err)
 	}
 	wantFailed(t, s.DB(), 2, "deleted from the message table")
@@ -169,12 +169,12 @@ func TestMessageInHandGoneFromTheLog(t *testing.T) {
 	lease := acquire(t, s)
 	got := receive(t, lease, "gone", "b")
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0 WHERE seq = 1")
-	if err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1}, {Delivery: got[1], State: outbox.StateBlocked}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateRetrying, Attempts: 1}, {Delivery: got[1], State: stored.StateBlocked}}); err != nil {
 		t.Fatal(err)
 	}
 	wantFailed(t, s.DB(), 1, "deleted from the message table")
 	got = receive(t, lease, "gone", "b")
-	if !got[0].Released || got[0].Place != relay.PlaceKept {
+	if !got[0].Released || got[0].Place != storage.PlaceKept {
 		t.Errorf("the lease hears of it as state %q, released %v, place %d", got[0].State, got[0].Released, got[0].Place)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -197,7 +198,7 @@ func TestUpgradeThatLeavesThisVersionOut(t *testing.T) {
 		members, err := sqlitestore.Members(t.Context(), db)
 		return err == nil && len(members) == 0
 	})
-	if _, err := tr.store.Look(t.Context(), relay.Member{Owner: "late"}, time.Minute); !errors.Is(err, sqlitestore.ErrNewer) {
+	if _, err := tr.store.Look(t.Context(), storage.Member{Owner: "late"}, time.Minute); !errors.Is(err, sqlitestore.ErrNewer) {
 		t.Errorf("joining: %v", err)
 	}
 	if err := sqlitestore.Migrate(t.Context(), db, sqlitestore.Options{}); !errors.Is(err, sqlitestore.ErrNewer) {

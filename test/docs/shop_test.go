@@ -15,9 +15,10 @@ import (
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/servers/installer"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -97,7 +98,7 @@ func (s *shop) fill() {
 	s.must(pgx.BeginFunc(s.t.Context(), connect(s.t, s.db), func(tx pgx.Tx) error {
 		return outbox.NewWriter(pgstore.Pgx{}).Schedule(s.t.Context(), tx, outbox.Timer{Message: overdue})
 	}))
-	s.settle("orders", "410 Gone", outbox.StateSent, outbox.StateFailed, outbox.StateFailed, outbox.StateScheduled)
+	s.settle("orders", "410 Gone", stored.StateSent, stored.StateFailed, stored.StateFailed, stored.StateScheduled)
 }
 
 func (s *shop) enqueue(messages ...outbox.Message) {
@@ -107,18 +108,18 @@ func (s *shop) enqueue(messages ...outbox.Message) {
 }
 
 // settle gives a route's first messages these states, as a relay would.
-func (s *shop) settle(route, reason string, states ...outbox.State) {
+func (s *shop) settle(route, reason string, states ...stored.State) {
 	ctx := s.t.Context()
 	store, err := poll.New(poll.Config{Pool: connect(s.t, s.db)})
 	s.must(err)
-	lease, err := store.Acquire(ctx, relay.Claim{Route: route, Owner: "o", TTL: programs.Patience, Topics: []string{"**"}, Hold: true})
+	lease, err := store.Acquire(ctx, storage.Claim{Route: route, Owner: "o", TTL: programs.Patience, Topics: []string{"**"}, Hold: true})
 	s.must(err)
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	for len(outcomes) < len(states) {
 		got, err := lease.Receive(ctx, len(states)-len(outcomes))
 		s.must(err)
 		for _, d := range got {
-			outcomes = append(outcomes, relay.Outcome{Delivery: d, State: states[len(outcomes)], Attempts: 1, Error: reason})
+			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: states[len(outcomes)], Attempts: 1, Error: reason})
 		}
 	}
 	s.must(lease.Settle(ctx, outcomes))

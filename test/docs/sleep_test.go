@@ -17,6 +17,7 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -51,7 +52,7 @@ func TestTheHourlyScriptOutlastsARefusedConnection(t *testing.T) {
 func holdShard(t *testing.T, db, route string, topics ...string) {
 	store, err := poll.New(poll.Config{Pool: connect(t, db)})
 	if err == nil {
-		_, err = store.Acquire(t.Context(), relay.Claim{Route: route, Owner: "another run", TTL: 2 * time.Second, Topics: topics})
+		_, err = store.Acquire(t.Context(), storage.Claim{Route: route, Owner: "another run", TTL: 2 * time.Second, Topics: topics})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -19,8 +19,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/relay"
 )
 
 // Note stands in the audit for an erased key, and for the note of an entry about an erased message.
@@ -78,7 +78,7 @@ func (p *Page) Add(seq int64, id uuid.UUID, topic string) {
 func (p Page) ReceiptSlots() []int64 {
 	slots := make([]int64, len(p.Seqs))
 	for i, seq := range p.Seqs {
-		slots[i] = seq % relay.ReceiptSlots
+		slots[i] = seq % storage.ReceiptSlots
 	}
 	return slots
 }

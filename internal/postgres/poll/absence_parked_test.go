@@ -10,8 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -22,7 +23,7 @@ func TestAParkedMessageThatIsHiddenIsNotGone(t *testing.T) {
 	o := newOutboxRig(t, openPool(t), "hidden parked", 1, "route")
 	o.useOtherRole("parked")
 	o.exec(`SELECT {s}.enqueue('t', 'x', key => 'k') FROM generate_series(1, 3)`)
-	cursor, err := pgstore.Acquire(t.Context(), o.relayPool, o.schema, relay.Claim{Route: "route", Owner: "a", TTL: time.Minute, Topics: []string{"**"}}, nil)
+	cursor, err := pgstore.Acquire(t.Context(), o.relayPool, o.schema, storage.Claim{Route: "route", Owner: "a", TTL: time.Minute, Topics: []string{"**"}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,11 +34,11 @@ func TestAParkedMessageThatIsHiddenIsNotGone(t *testing.T) {
 	if due, _, err := cursor.Due(t.Context(), 10, false, nil); err == nil || !strings.Contains(err.Error(), "security hides rows") {
 		t.Errorf("reading a hidden message gives %+v, %v", due, err)
 	}
-	inFlight := relay.Delivery{Seq: 3, State: outbox.StatePending, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
-	waiting := relay.Delivery{Seq: 1, State: outbox.StatePending, Parked: true, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
-	for _, d := range []relay.Delivery{inFlight, waiting} {
-		outcome := relay.Outcome{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Minute, Error: "refused"}
-		if _, err := cursor.Settle(t.Context(), pgstore.Progress{Pos: 3}, []relay.Outcome{outcome}); !refusedByTable(err) {
+	inFlight := storage.Delivery{Seq: 3, State: stored.StatePending, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
+	waiting := storage.Delivery{Seq: 1, State: stored.StatePending, Parked: true, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
+	for _, d := range []storage.Delivery{inFlight, waiting} {
+		outcome := storage.Outcome{Delivery: d, State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Minute, Error: "refused"}
+		if _, err := cursor.Settle(t.Context(), pgstore.Progress{Pos: 3}, []storage.Outcome{outcome}); !refusedByTable(err) {
 			t.Errorf("settling number %d without its content: %v", d.Seq, err)
 		}
 	}
@@ -72,7 +73,7 @@ func TestCleaningWhileRowsAreHidden(t *testing.T) {
 				VALUES ('route', 0, 1, gen_random_uuid(), 'a', '-infinity', '{**}', 0, 0, pg_current_xact_id())`)
 			cleanLeaves := func(want int) {
 				t.Helper()
-				_, err := pgstore.NewCleaner(o.relayPool, o.schema, 1).Clean(t.Context(), relay.Retention{Sent: time.Nanosecond, Failed: relay.Keep})
+				_, err := pgstore.NewCleaner(o.relayPool, o.schema, 1).Clean(t.Context(), storage.Retention{Sent: time.Nanosecond, Failed: storage.Keep})
 				if left := o.count(`SELECT count(*) FROM {s}.log_0`); left != want {
 					t.Fatalf("%d messages are left, want %d: %v", left, want, err)
 				}

@@ -21,7 +21,7 @@ const checkAddressEvery = 20 * time.Second
 const primaryStartSQL = `SELECT pg_postmaster_start_time() WHERE NOT pg_is_in_recovery()`
 
 // SetupWarning returns a warning if the pool lacks the methods that are needed to follow a
-// failover. It implements relay.Store.
+// failover. It implements storage.Store.
 func (s *Store) SetupWarning() (problem, fix string) {
 	_, configured := s.cfg.Pool.(contract.ConfiguredPool[*pgxpool.Config])
 	if _, resettable := s.cfg.Pool.(contract.ResettablePool); configured && resettable {

@@ -11,8 +11,8 @@ import (
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/captured"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -33,7 +33,7 @@ func (l *lease) loadAdopted(ctx context.Context, db pgstore.DB, route string) er
 
 // markAdopted writes the final outcomes into the adopted table. It comes before the settle, so that
 // no row is still pending once its message counts as sent. marker is that of left calls, or empty.
-func (l *lease) markAdopted(ctx context.Context, marker string, outcomes []relay.Outcome) error {
+func (l *lease) markAdopted(ctx context.Context, marker string, outcomes []storage.Outcome) error {
 	args := l.markArgs(outcomes)
 	if args == nil {
 		return nil
@@ -54,18 +54,18 @@ func (l *lease) markSQL() string {
 }
 
 // markArgs returns the arguments of markSQL, or nil if there is nothing to mark.
-func (l *lease) markArgs(outcomes []relay.Outcome) []any {
+func (l *lease) markArgs(outcomes []storage.Outcome) []any {
 	if l.adopted == nil {
 		return nil
 	}
 	var ids, rowIDs []string
 	var sent []bool
 	for i := range outcomes {
-		if o := &outcomes[i]; o.State == outbox.StateSent || o.State == outbox.StateFailed || o.State == outbox.StateDiscarded {
+		if o := &outcomes[i]; o.State == stored.StateSent || o.State == stored.StateFailed || o.State == stored.StateDiscarded {
 			m := &o.Delivery.Message
 			ids = append(ids, m.ID.String())
 			rowIDs = append(rowIDs, m.Headers[adopted.IDHeader])
-			sent = append(sent, o.State == outbox.StateSent)
+			sent = append(sent, o.State == stored.StateSent)
 		}
 	}
 	if ids == nil {
@@ -88,7 +88,7 @@ func (l *lease) explainMarkError(ctx context.Context, db pgstore.DB, err error) 
 	if strings.HasPrefix(rejection.Code, "23") { // integrity constraint violation
 		err = fmt.Errorf("%w; change the rows or the constraint, and sending continues automatically", err)
 	}
-	return &relay.ShardError{Err: err}
+	return &storage.ShardError{Err: err}
 }
 
 // BrokenSources returns, for each affected route, why an adopted or captured table no longer

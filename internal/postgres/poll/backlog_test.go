@@ -10,9 +10,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -34,7 +34,7 @@ func TestAnInterleavedBacklogKeepsTheCursorSmall(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // the second lease takes over
-		lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "a", TTL: time.Hour, Topics: []string{"t0"}})
+		lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "a", TTL: time.Hour, Topics: []string{"t0"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,13 +76,13 @@ func TestReadsAndSettlesDoNotScanAReplay(t *testing.T) {
 		return sql
 	}
 	lease := w.acquire()
-	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateSent})
 	for _, statistics := range []string{
 		`SELECT 'none'`, `UPDATE pg_class SET relpages = 1, reltuples = 0 WHERE oid = 'postrider.parked'::regclass`, `ANALYZE postrider.parked`,
 	} {
 		w.exec(statistics)
 		for statement, args := range map[string][]any{
-			read.Load().(string):   {"route", 0, []int64{1}, 500, relay.PageBytes, time.Now(), 0, 125, 500, 1, 250},
+			read.Load().(string):   {"route", 0, []int64{1}, 500, storage.PageBytes, time.Now(), 0, 125, 500, 1, 250},
 			unpark.Load().(string): {"route", 0, []int64{2, 3, 4}},
 		} {
 			var plans []struct {
@@ -107,10 +107,10 @@ func TestAnUntriedMessageIsParkedWithoutACopy(t *testing.T) {
 	w.enqueue(w.pool, "k", "x")
 	lease := w.acquire()
 	for range 2 {
-		w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StatePending, RetryAfter: time.Millisecond})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StatePending, RetryAfter: time.Millisecond})
 		w.wantAtMost(0, `SELECT count(payload) FROM postrider.parked`)
 	}
-	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateFailed})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateFailed})
 	w.wantAtMost(0, `SELECT count(*) - count(payload) FROM postrider.parked`)
 }
 
@@ -131,7 +131,7 @@ func TestAForeignTransactionKeepsNoGapsOfABacklogAlive(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.settle(lease, relay.Outcome{Delivery: got[0], State: outbox.StateSent})
+		w.settle(lease, storage.Outcome{Delivery: got[0], State: stored.StateSent})
 		var firstIsOpen bool
 		err = w.pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM postrider.cursor WHERE unsettled @> 1::bigint UNION SELECT FROM postrider.gap WHERE numbers @> 1::bigint)`).Scan(&firstIsOpen)
 		if err == nil && !firstIsOpen {
@@ -165,7 +165,7 @@ func TestAnOpenImportIsLookedForOnceASecond(t *testing.T) {
 			t.Fatalf("only %d checks", checks.Load())
 		}
 		w.enqueue(w.pool, "", "live")
-		w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateSent})
 	}
 	if took := time.Since(began); took < time.Second {
 		t.Errorf("two checks in %v", took)

@@ -7,20 +7,20 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/handback"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
-// HandBack implements relay.Lease.
-func (l *lease) HandBack(ctx context.Context, outcomes []relay.Outcome) error {
+// HandBack implements storage.Lease.
+func (l *lease) HandBack(ctx context.Context, outcomes []storage.Outcome) error {
 	pool := l.store.cfg.Pool
-	streamed := slices.DeleteFunc(slices.Clone(outcomes), func(o relay.Outcome) bool { return !o.Delivery.Streamed })
+	streamed := slices.DeleteFunc(slices.Clone(outcomes), func(o storage.Outcome) bool { return !o.Delivery.Streamed })
 	if err := l.awaitVisible(ctx, pool, handback.Seqs(streamed)); err != nil && !errors.Is(err, errInvisible) { // those are skipped
 		return err
 	}
 	var markErr error
-	err := l.cursor.HandBack(ctx, outcomes, func(tx pgx.Tx, recorded []relay.Outcome) error {
+	err := l.cursor.HandBack(ctx, outcomes, func(tx pgx.Tx, recorded []storage.Outcome) error {
 		if args := l.markArgs(recorded); args != nil {
 			_, markErr = tx.Exec(ctx, `SELECT `+l.markSQL(), args...)
 		}
@@ -34,18 +34,18 @@ func (l *lease) HandBack(ctx context.Context, outcomes []relay.Outcome) error {
 	return markDiskFull(err)
 }
 
-// RenewCalls implements relay.Lease.
+// RenewCalls implements storage.Lease.
 func (l *lease) RenewCalls(ctx context.Context, marker string, seqs []int64) ([]int64, error) {
 	return l.cursor.RenewCalls(ctx, marker, seqs)
 }
 
-// ServerChanged implements relay.Lease.
+// ServerChanged implements storage.Lease.
 func (l *lease) ServerChanged(ctx context.Context) (bool, error) { return l.cursor.ServerChanged(ctx) }
 
-// EndCalls implements relay.Lease. It marks failures in an adopted table, because the shard's holder may
+// EndCalls implements storage.Lease. It marks failures in an adopted table, because the shard's holder may
 // never receive them. The holder marks the sent messages.
-func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []relay.Outcome) error {
-	failed := slices.DeleteFunc(slices.Clone(outcomes), func(o relay.Outcome) bool { return o.State != outbox.StateFailed })
+func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []storage.Outcome) error {
+	failed := slices.DeleteFunc(slices.Clone(outcomes), func(o storage.Outcome) bool { return o.State != stored.StateFailed })
 	if err := l.markAdopted(ctx, marker, failed); err != nil {
 		return err
 	}

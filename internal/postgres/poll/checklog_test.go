@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -200,7 +201,7 @@ func TestLogSpoiledBeforeTheStart(t *testing.T) {
 func TestSequenceAlteredAfterAnInspection(t *testing.T) {
 	t.Parallel()
 	pool, store := migrated(t, pgstore.Options{Shards: 1})
-	claim := relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}}
+	claim := storage.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}}
 	receive := func() error {
 		lease, err := store.Acquire(t.Context(), claim)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/relay"
 )
@@ -68,7 +69,7 @@ func TestAStopDuringTheCommitOfACleanupKeepsItsCount(t *testing.T) {
 	r, err := relay.New(relay.Config{
 		Store:     store,
 		Routes:    []relay.Route{{Name: "r", Topics: []string{"**"}, Publisher: &membroker.Publisher{Broker: membroker.New()}}},
-		Retention: relay.Retention{Sent: time.Nanosecond},
+		Retention: storage.Retention{Sent: time.Nanosecond},
 		Logger:    slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

@@ -7,10 +7,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Due times and leases go by the server's clock: this process's own is many
@@ -38,14 +38,14 @@ func TestTheClientsClockIsWrong(t *testing.T) {
 		w.exec(`SELECT postrider.enqueue('t', 'later', not_before => clock_timestamp() + interval '4 s')`)
 		w.exec(`SELECT postrider.enqueue('t', 'never', expires => clock_timestamp() - interval '1 ms')`)
 		lease := w.acquire()
-		settle := func(o relay.Outcome) {
+		settle := func(o storage.Outcome) {
 			t.Helper()
-			if err := lease.Settle(t.Context(), []relay.Outcome{o}); err != nil {
+			if err := lease.Settle(t.Context(), []storage.Outcome{o}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		// Without a time-out: it would be over at once by the clock of the bubble.
-		receive := func() relay.Delivery {
+		receive := func() storage.Delivery {
 			t.Helper()
 			got, err := lease.Receive(t.Context(), 1)
 			if err != nil {
@@ -55,11 +55,11 @@ func TestTheClientsClockIsWrong(t *testing.T) {
 		}
 		for range 2 {
 			d := receive()
-			want := map[string]outbox.State{"later": outbox.StateScheduled, "never": outbox.StateExpired}[string(d.Message.Payload)]
+			want := map[string]stored.State{"later": stored.StateScheduled, "never": stored.StateExpired}[string(d.Message.Payload)]
 			if d.State != want {
 				t.Errorf("message %q is %s, want %s", d.Message.Payload, d.State, want)
 			}
-			settle(relay.Outcome{Delivery: d, State: d.State})
+			settle(storage.Outcome{Delivery: d, State: d.State})
 		}
 		late := func() (is bool) {
 			t.Helper()
@@ -73,7 +73,7 @@ func TestTheClientsClockIsWrong(t *testing.T) {
 		if !late() {
 			t.Error("a scheduled message came before its time")
 		}
-		settle(relay.Outcome{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: 700 * time.Millisecond})
+		settle(storage.Outcome{Delivery: d, State: stored.StateRetrying, Attempts: 1, RetryAfter: 700 * time.Millisecond})
 		if late() {
 			t.Error("a retry is due at once")
 		}
@@ -81,6 +81,6 @@ func TestTheClientsClockIsWrong(t *testing.T) {
 		if !late() {
 			t.Error("a retry came before its time")
 		}
-		settle(relay.Outcome{Delivery: d, State: outbox.StateSent})
+		settle(storage.Outcome{Delivery: d, State: stored.StateSent})
 	})
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/postgres/wal"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/pooltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -160,7 +160,7 @@ func poolAt(t testing.TB, url string) *pgxpool.Pool {
 func harness[Tx any](t testing.TB, o testOutbox) conformance.Harness[Tx] {
 	t.Helper()
 	pool, schema := o.pool, o.schema
-	store := func() relay.Store {
+	store := func() storage.Store {
 		s, err := poll.New(poll.Config{Pool: pool, Schema: schema, Stream: o.stream})
 		if err != nil {
 			t.Fatal(err)
@@ -169,7 +169,7 @@ func harness[Tx any](t testing.TB, o testOutbox) conformance.Harness[Tx] {
 	}
 	return conformance.Harness[Tx]{
 		Store:             store(),
-		Second:            func(testing.TB) relay.Store { return store() },
+		Second:            func(testing.TB) storage.Store { return store() },
 		ConcurrentWriters: true,
 		Admin:             pgstore.NewAdmin(pool, schema),
 		SetPaused: func(ctx context.Context, route string, paused bool) error {

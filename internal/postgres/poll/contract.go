@@ -4,12 +4,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // Callers find optional interfaces at run time, so only these assertions catch a changed signature.
 var (
-	_ relay.Store                              = (*Store)(nil)
+	_ storage.Store                            = (*Store)(nil)
 	_ contract.OriginFollower                  = (*subscription)(nil)
 	_ contract.LeasePool                       = sharingPool{}
 	_ contract.ConfiguredPool[*pgxpool.Config] = (*pgxpool.Pool)(nil)

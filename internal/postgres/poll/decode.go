@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -43,11 +43,11 @@ func (d *decoder) begin(n int) {
 }
 
 // rowsPerPage returns how many rows to ask for, if they are as large as those of the last page.
-func (d *decoder) rowsPerPage() int { return max(1, relay.PageBytes/4*3/max(d.averageRowBytes, 1)) }
+func (d *decoder) rowsPerPage() int { return max(1, storage.PageBytes/4*3/max(d.averageRowBytes, 1)) }
 
 // pageFull reports whether the page is large enough. The rest is for another statement.
 func (d *decoder) pageFull() bool {
-	return d.bytes >= relay.PageBytes && d.sorted && d.result.snapshot != nil
+	return d.bytes >= storage.PageBytes && d.sorted && d.result.snapshot != nil
 }
 
 // end returns the result, in order of number.
@@ -58,7 +58,7 @@ func (d *decoder) end() readResult {
 		d.averageRowBytes = d.bytes / len(result.rows)
 	}
 	if !d.sorted { // UNION ALL does not promise the order of its parts
-		slices.SortFunc(result.rows, func(a, b relay.Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
+		slices.SortFunc(result.rows, func(a, b storage.Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
 	}
 	for i := range result.rows {
 		result.rows[i].State = pgstore.StateAt(d.serverNow, &result.rows[i].Message)
@@ -160,22 +160,22 @@ func (d *decoder) setXid(seq int64, xid uint64) {
 // minRecycled is the number of rows from which it pays to use a page again.
 const minRecycled = 256
 
-// emptyPages holds values of *[]relay.Delivery whose rows are all zero. In a backlog of small
+// emptyPages holds values of *[]storage.Delivery whose rows are all zero. In a backlog of small
 // messages, new pages would take more memory than the payloads.
 var emptyPages sync.Pool
 
 // emptyPage returns a slice with room for n rows, which are all zero.
-func emptyPage(n int) []relay.Delivery {
+func emptyPage(n int) []storage.Delivery {
 	if n >= minRecycled {
-		if page, ok := emptyPages.Get().(*[]relay.Delivery); ok && len(*page) >= n {
+		if page, ok := emptyPages.Get().(*[]storage.Delivery); ok && len(*page) >= n {
 			return (*page)[:0]
 		}
 	}
-	return make([]relay.Delivery, 0, min(n, 1024))
+	return make([]storage.Delivery, 0, min(n, 1024))
 }
 
 // Recycle takes back a slice that Receive has returned. The relay has set all its rows to zero.
-func (l *lease) Recycle(empty []relay.Delivery) {
+func (l *lease) Recycle(empty []storage.Delivery) {
 	if len(empty) >= minRecycled {
 		emptyPages.Put(new(empty))
 	}

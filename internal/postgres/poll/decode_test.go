@@ -14,11 +14,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -42,7 +43,7 @@ func TestEveryProtocolModeReadsTheSame(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	states := []outbox.State{outbox.StatePending, outbox.StatePending, outbox.StateScheduled}
+	states := []stored.State{stored.StatePending, stored.StatePending, stored.StateScheduled}
 	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe,
 		pgx.QueryExecModeDescribeExec, pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol} {
 		t.Run(mode.String(), func(t *testing.T) {
@@ -57,8 +58,8 @@ func TestEveryProtocolModeReadsTheSame(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := map[uuid.UUID]relay.Delivery{}
-			lease, err := store.Acquire(t.Context(), relay.Claim{Route: mode.String(), Owner: "o", TTL: time.Minute, Topics: []string{"**"}})
+			got := map[uuid.UUID]storage.Delivery{}
+			lease, err := store.Acquire(t.Context(), storage.Claim{Route: mode.String(), Owner: "o", TTL: time.Minute, Topics: []string{"**"}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/prove/planted"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -93,14 +93,14 @@ type subscription struct {
 
 // batch holds the arguments of one call to Committed.
 type batch struct {
-	rows       []relay.Delivery
+	rows       []storage.Delivery
 	from       source.LSN
 	streamedAt time.Time
 	xidLimit   uint64
 }
 
 // Committed queues the rows and wakes the lease. It implements source.Follower.
-func (s *subscription) Committed(rows []relay.Delivery, from source.LSN, next uint64, late time.Duration) {
+func (s *subscription) Committed(rows []storage.Delivery, from source.LSN, next uint64, late time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lost {

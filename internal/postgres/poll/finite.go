@@ -13,7 +13,7 @@ import (
 const firstDueSQL = `SELECT (SELECT least(extract(epoch FROM greatest(due_at, statement_timestamp()) - statement_timestamp())::float8, 9e9)
 	FROM %s WHERE route = $1 AND shard = $2 AND due_at < 'infinity' ORDER BY due_at LIMIT 1)`
 
-// Finish implements relay.Lease.
+// Finish implements storage.Lease.
 func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
 	if err := l.dropDeadGaps(ctx); err != nil {
 		return contract.NextDue{}, err

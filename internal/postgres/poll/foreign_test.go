@@ -7,12 +7,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // settle must record the outcomes.
-func (w *world) settle(lease relay.Lease, outcomes ...relay.Outcome) {
+func (w *world) settle(lease storage.Lease, outcomes ...storage.Outcome) {
 	w.tb.Helper()
 	if err := lease.Settle(w.tb.Context(), outcomes); err != nil {
 		w.tb.Fatal(err)
@@ -82,18 +82,18 @@ func TestMessagesThatAreGoneFail(t *testing.T) {
 			CASE WHEN i = 1005 THEN ''::bytea END
 		FROM generate_series(1001, 1005) AS i`)
 	lease := w.acquire()
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	for _, d := range w.receiveSome(lease, 5) {
 		if d.Seq == 1005 {
-			if d.State != outbox.StatePending {
+			if d.State != stored.StatePending {
 				t.Errorf("the one that is there came as state %q", d.State)
 			}
 			continue
 		}
-		if d.State != outbox.StateFailed || d.Released || !strings.Contains(d.Error, "deleted from the message table") || d.Place != relay.PlaceKept || d.Attempts != 3 {
+		if d.State != stored.StateFailed || d.Released || !strings.Contains(d.Error, "deleted from the message table") || d.Place != storage.PlaceKept || d.Attempts != 3 {
 			t.Errorf("number %d came as state %q, released %v, %q, place %d, %d attempts", d.Seq, d.State, d.Released, d.Error, d.Place, d.Attempts)
 		}
-		outcomes = append(outcomes, relay.Outcome{Delivery: d, State: d.State, Attempts: d.Attempts, Error: d.Error})
+		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: d.State, Attempts: d.Attempts, Error: d.Error})
 	}
 	w.settle(lease, outcomes...)
 	var failed int
@@ -115,13 +115,13 @@ func TestAMessageInHandThatIsGoneFails(t *testing.T) {
 	got := w.receiveSome(lease, 2)
 	w.exec(`DELETE FROM postrider.log_0 WHERE seq = $1`, got[0].Seq)
 	w.settle(lease,
-		relay.Outcome{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Hour, Error: "away"},
-		relay.Outcome{Delivery: got[1], State: outbox.StateBlocked})
+		storage.Outcome{Delivery: got[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Hour, Error: "away"},
+		storage.Outcome{Delivery: got[1], State: stored.StateBlocked})
 	again := w.receiveSome(lease, 2)
-	if d := again[0]; d.Seq != got[0].Seq || !d.Released || d.Place != relay.PlaceKept || d.Message.Key != "k" || d.Message.ID != got[0].Message.ID {
+	if d := again[0]; d.Seq != got[0].Seq || !d.Released || d.Place != storage.PlaceKept || d.Message.Key != "k" || d.Message.ID != got[0].Message.ID {
 		t.Errorf("of the failure the lease hears as %+v", d)
 	}
-	if d := again[1]; d.Seq != got[1].Seq || d.State != outbox.StatePending {
+	if d := again[1]; d.Seq != got[1].Seq || d.State != stored.StatePending {
 		t.Errorf("then came %+v", d)
 	}
 }
@@ -133,11 +133,11 @@ func TestACursorSetBackIsLoadedAnew(t *testing.T) {
 	w := newWorld(t)
 	lease := w.acquire()
 	w.enqueue(w.pool, "k", "a")
-	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Hour})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Hour})
 	w.exec(`UPDATE postrider.cursor SET pos = 0`)
 	lease = w.acquire()
 	got := w.receiveSome(lease, 1)
-	err := lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateBlocked}})
+	err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateBlocked}})
 	if err == nil || !strings.Contains(err.Error(), "position was moved back") {
 		t.Fatalf("settle: %v", err)
 	}

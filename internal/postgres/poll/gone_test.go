@@ -12,7 +12,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -26,7 +27,7 @@ func TestARouteWhoseCursorIsDeletedGoesOn(t *testing.T) {
 	o.enqueue(10, "before")
 	o.ids = nil // it starts behind them
 	sink := o.routes["route"]
-	_, stop := o.startRelay(func(r *relay.Route) { r.Start = relay.StartNow })
+	_, stop := o.startRelay(func(r *relay.Route) { r.Start = storage.StartNow })
 	o.await("it has begun", func() bool { return o.count(`SELECT count(*) FROM {s}.cursor`) == 2 })
 	o.enqueue(300, "early")
 	o.await("messages flow", func() bool { return o.missing("route") == 0 })
@@ -65,29 +66,29 @@ func TestARouteWhoseCursorIsDeletedGoesOn(t *testing.T) {
 // not read.
 type goneRig struct {
 	*outboxRig
-	store relay.Store
-	claim relay.Claim
-	lease relay.Lease
-	got   []relay.Delivery
+	store storage.Store
+	claim storage.Claim
+	lease storage.Lease
+	got   []storage.Delivery
 }
 
 func newGoneRig(t *testing.T, schema string) *goneRig {
 	t.Helper()
-	r := &goneRig{outboxRig: newOutboxRig(t, openPool(t), schema, 1), claim: relay.Claim{Route: "route", Owner: "one", TTL: time.Minute, Topics: []string{"**"}, Start: relay.StartNow}}
+	r := &goneRig{outboxRig: newOutboxRig(t, openPool(t), schema, 1), claim: storage.Claim{Route: "route", Owner: "one", TTL: time.Minute, Topics: []string{"**"}, Start: storage.StartNow}}
 	r.store = r.another()
 	r.enqueue(1, "before")
 	r.lease = r.acquire(r.store)
 	r.enqueue(1, "sent")
 	r.enqueue(1, "in hand")
 	r.receive(r.lease, "sent", "in hand")
-	if err := r.lease.Settle(t.Context(), []relay.Outcome{{Delivery: r.got[0], State: outbox.StateSent}}); err != nil {
+	if err := r.lease.Settle(t.Context(), []storage.Outcome{{Delivery: r.got[0], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	r.enqueue(1, "not read")
 	return r
 }
 
-func (r *goneRig) another() relay.Store {
+func (r *goneRig) another() storage.Store {
 	s, err := poll.New(poll.Config{Pool: r.pool, Schema: r.schema})
 	if err != nil {
 		r.t.Fatal(err)
@@ -95,7 +96,7 @@ func (r *goneRig) another() relay.Store {
 	return s
 }
 
-func (r *goneRig) acquire(s relay.Store) relay.Lease {
+func (r *goneRig) acquire(s storage.Store) storage.Lease {
 	r.t.Helper()
 	lease, err := s.Acquire(r.t.Context(), r.claim)
 	if err != nil {
@@ -105,7 +106,7 @@ func (r *goneRig) acquire(s relay.Store) relay.Lease {
 	return lease
 }
 
-func (r *goneRig) receive(lease relay.Lease, want ...string) {
+func (r *goneRig) receive(lease storage.Lease, want ...string) {
 	r.t.Helper()
 	r.got = nil
 	for len(r.got) < len(want) {
@@ -129,7 +130,7 @@ func TestTheNextLeaseGoesOnWhereADeletedCursorStood(t *testing.T) {
 	for name, ends := range map[string]func(t *testing.T, r *goneRig){
 		"it settles": func(t *testing.T, r *goneRig) {
 			err := r.lease.Settle(t.Context(), nil)
-			if !errors.Is(err, relay.ErrFenced) || !strings.Contains(err.Error(), "was deleted") || !strings.Contains(err.Error(), "route remove") {
+			if !errors.Is(err, storage.ErrFenced) || !strings.Contains(err.Error(), "was deleted") || !strings.Contains(err.Error(), "route remove") {
 				t.Errorf("settle: %v", err)
 			}
 		},
@@ -163,7 +164,7 @@ func TestAnotherProcessMaySendEverythingAgain(t *testing.T) {
 	t.Parallel()
 	r := newGoneRig(t, "gone everything")
 	r.exec(`DELETE FROM {s}.cursor`)
-	r.claim.Owner, r.claim.Start = "two", relay.StartBeginning
+	r.claim.Owner, r.claim.Start = "two", storage.StartBeginning
 	r.receive(r.acquire(r.another()), "before", "sent", "in hand", "not read")
 }
 
@@ -175,7 +176,7 @@ func TestARemovedRouteBeginsAnew(t *testing.T) {
 	if _, err := operators.RemoveRoute(t.Context(), "route", true, "anna", ""); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.lease.Settle(t.Context(), nil); !errors.Is(err, relay.ErrFenced) || strings.Contains(err.Error(), "deleted") {
+	if err := r.lease.Settle(t.Context(), nil); !errors.Is(err, storage.ErrFenced) || strings.Contains(err.Error(), "deleted") {
 		t.Errorf("settle: %v", err)
 	}
 	if err := r.lease.Close(t.Context()); err != nil {
@@ -191,7 +192,7 @@ func TestACursorDeletedAfterAStopDoesNotStartNow(t *testing.T) {
 	for _, crashed := range []bool{false, true} {
 		r := newGoneRig(t, fmt.Sprint("stopped ", crashed))
 		if crashed { // only a parked message is left
-			if err := r.lease.Settle(t.Context(), []relay.Outcome{{Delivery: r.got[1], State: outbox.StateFailed}}); err != nil {
+			if err := r.lease.Settle(t.Context(), []storage.Outcome{{Delivery: r.got[1], State: stored.StateFailed}}); err != nil {
 				t.Fatal(err)
 			}
 			r.exec(`TRUNCATE {s}.mark`)

@@ -12,18 +12,20 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
 // leaseWithMessage returns a lease that has received one message. It is short, so its waits for locks are, too.
-func (w *world) leaseWithMessage() (relay.Lease, relay.Delivery) {
+func (w *world) leaseWithMessage() (storage.Lease, storage.Delivery) {
 	t := w.tb
 	t.Helper()
 	store, err := poll.New(poll.Config{Pool: w.pool})
 	must(t, err)
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "reader", TTL: time.Second, Topics: []string{"**"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "reader", TTL: time.Second, Topics: []string{"**"}})
 	must(t, err)
 	w.enqueue(w.pool, "k", "m")
 	got, err := lease.Receive(t.Context(), 1)
@@ -53,7 +55,7 @@ func TestHandBackEndsAStalledSettle(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 	defer cancel()
-	success := []relay.Outcome{{Delivery: delivery, State: outbox.StateSent}}
+	success := []storage.Outcome{{Delivery: delivery, State: stored.StateSent}}
 	for lease.HandBack(ctx, success) != nil { // a relay repeats it, too
 		must(t, ctx.Err())
 	}
@@ -68,7 +70,7 @@ func TestHandBackNamesALockWait(t *testing.T) {
 	_, err := indexing.Exec(t.Context(), `LOCK postrider.parked IN SHARE MODE`)
 	must(t, err)
 
-	failure := []relay.Outcome{{Delivery: delivery, State: outbox.StateFailed, Attempts: 1}}
+	failure := []storage.Outcome{{Delivery: delivery, State: stored.StateFailed, Attempts: 1}}
 	if err := lease.HandBack(t.Context(), failure); !errors.Is(err, contract.ErrLocked) {
 		t.Errorf("the error is %v", err)
 	}

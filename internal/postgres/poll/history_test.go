@@ -15,10 +15,10 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -111,9 +111,9 @@ func (f *fork) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
 	return f.poolFor(statements...).SendBatch(ctx, batch)
 }
 
-var forkClaim = relay.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}}
+var forkClaim = storage.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}}
 
-func (f *fork) acquire(stream source.Stream) relay.Lease {
+func (f *fork) acquire(stream source.Stream) storage.Lease {
 	t := f.old.tb
 	store, err := poll.New(poll.Config{Pool: f, Stream: stream})
 	must(t, err)
@@ -130,11 +130,11 @@ func (w *world) state() (text string) {
 }
 
 // park enqueues a message, and lets the lease park it in that state.
-func (w *world) park(lease relay.Lease, state outbox.State, after time.Duration) relay.Delivery {
+func (w *world) park(lease storage.Lease, state stored.State, after time.Duration) storage.Delivery {
 	w.enqueue(w.pool, "k", "parked")
 	got, err := lease.Receive(w.tb.Context(), 1)
 	must(w.tb, err)
-	must(w.tb, lease.Settle(w.tb.Context(), []relay.Outcome{{Delivery: got[0], State: state, RetryAfter: after}}))
+	must(w.tb, lease.Settle(w.tb.Context(), []storage.Outcome{{Delivery: got[0], State: state, RetryAfter: after}}))
 	return got[0]
 }
 
@@ -142,7 +142,7 @@ func TestALeaseWritesNothingIntoAnotherHistory(t *testing.T) {
 	testsize.Slow(t)
 	eachFork(t, func(t *testing.T, f *fork) {
 		ctx, lease := t.Context(), f.acquire(nil)
-		parked := f.old.park(lease, outbox.StatePending, time.Hour)
+		parked := f.old.park(lease, stored.StatePending, time.Hour)
 		f.divide()
 		f.old.enqueue(f.old.pool, "", "only on the old one")
 		got, err := lease.Receive(ctx, 1)
@@ -150,9 +150,11 @@ func TestALeaseWritesNothingIntoAnotherHistory(t *testing.T) {
 		f.mislead("")
 		before := f.next.state()
 		for name, write := range map[string]func() error{
-			"a renewal":           func() error { return lease.Settle(ctx, nil) },
-			"a settle that parks": func() error { return lease.Settle(ctx, []relay.Outcome{{Delivery: got[0], State: outbox.StateFailed}}) },
-			"a recall":            func() error { return lease.Recall(ctx, []int64{parked.Seq}) },
+			"a renewal": func() error { return lease.Settle(ctx, nil) },
+			"a settle that parks": func() error {
+				return lease.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: stored.StateFailed}})
+			},
+			"a recall": func() error { return lease.Recall(ctx, []int64{parked.Seq}) },
 		} {
 			if err := write(); err == nil || !strings.Contains(err.Error(), "failed over") || f.next.state() != before {
 				t.Errorf("%s returned %v, and left\n%s\nof\n%s", name, err, f.next.state(), before)
@@ -184,15 +186,15 @@ func TestALeaseMarksNoRowOfAnotherHistory(t *testing.T) {
 func TestALeaseReadsNothingFromAnotherHistory(t *testing.T) {
 	testsize.Slow(t)
 	eachFork(t, func(t *testing.T, f *fork) {
-		f.old.park(f.acquire(nil), outbox.StateRetrying, time.Hour)
-		var leases []relay.Lease
+		f.old.park(f.acquire(nil), stored.StateRetrying, time.Hour)
+		var leases []storage.Lease
 		astray := []string{"pg_sequence_last_value", "pg_current_snapshot()::text", "due_at", "pg_locks"} // poll, page, parked messages, writers
 		for _, route := range astray {
 			store, err := poll.New(poll.Config{Pool: f})
 			must(t, err)
 			claim := forkClaim
 			if route != "due_at" {
-				claim.Route, claim.Start = route[:8], relay.StartNow
+				claim.Route, claim.Start = route[:8], storage.StartNow
 			}
 			lease, err := store.Acquire(t.Context(), claim)
 			must(t, err)
@@ -206,7 +208,7 @@ func TestALeaseReadsNothingFromAnotherHistory(t *testing.T) {
 		f.old.enqueue(open, "", "late")
 		for i, lease := range leases {
 			f.mislead(astray[i])
-			var got []relay.Delivery
+			var got []storage.Delivery
 			var err error
 			for end := time.Now().Add(10 * time.Second); err == nil && got == nil && time.Now().Before(end); {
 				must(t, lease.Settle(t.Context(), nil)) // gives the gap its horizon
@@ -246,7 +248,7 @@ func TestAnActionNamesMessagesOfOneHistory(t *testing.T) {
 	t.Parallel()
 	f := &fork{old: newWorld(t), next: newWorld(t)}
 	for _, w := range []*world{f.old, f.next} {
-		w.park(w.acquire(), outbox.StateRetrying, time.Hour)
+		w.park(w.acquire(), stored.StateRetrying, time.Hour)
 	}
 	before := f.next.state()
 	store := misledAdmin{pgstore.NewAdmin(f, ""), f}
@@ -277,8 +279,8 @@ func (a misledAdmin) Change(ctx context.Context, op admin.Operation, entry *admi
 func TestAnActionStaysInOneHistory(t *testing.T) {
 	t.Parallel()
 	f := &fork{old: newWorld(t), next: newWorld(t)}
-	f.old.park(f.old.acquire(), outbox.StateRetrying, time.Hour)
-	f.next.park(f.next.acquire(), outbox.StateRetrying, time.Hour)
+	f.old.park(f.old.acquire(), stored.StateRetrying, time.Hour)
+	f.next.park(f.next.acquire(), stored.StateRetrying, time.Hour)
 	f.next.exec(`INSERT INTO postrider.audit (who, action, route, count) VALUES ('another', 'resume', 'route', 0)`)
 	before := f.next.state()
 	_, err := pgstore.NewAdmin(&failingOver{f, 1}, "").RemoveRoute(t.Context(), "route", true, &admin.Entry{Action: "remove"})
@@ -313,7 +315,7 @@ func TestCleaningStaysInOneHistory(t *testing.T) {
 	}
 	cleaner := pgstore.NewCleaner(&failingOver{f, 1}, "", 1)
 	for range 2 {
-		_, err := cleaner.Clean(t.Context(), relay.Retention{Sent: time.Nanosecond, Failed: relay.Keep})
+		_, err := cleaner.Clean(t.Context(), storage.Retention{Sent: time.Nanosecond, Failed: storage.Keep})
 		must(t, err)
 	}
 	var skipped []int64

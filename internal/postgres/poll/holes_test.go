@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -53,7 +53,7 @@ func (w *world) openWriter() pgx.Tx {
 	return tx
 }
 
-func (w *world) closeLease(lease relay.Lease) {
+func (w *world) closeLease(lease storage.Lease) {
 	w.tb.Helper()
 	if err := lease.Close(w.tb.Context()); err != nil {
 		w.tb.Fatal(err)
@@ -100,17 +100,17 @@ func TestAReshardedBacklogTakesOneReadForEachPageBesideAnOpenWriter(t *testing.T
 		}
 		return sql
 	}
-	lease, stored := w.acquire(), len(w.storedNumbers())
-	for left := stored; left > 0; left -= w.page {
-		var sent []relay.Outcome
+	lease, count := w.acquire(), len(w.storedNumbers())
+	for left := count; left > 0; left -= w.page {
+		var sent []storage.Outcome
 		for _, d := range w.receiveSome(lease, min(left, w.page)) {
-			sent = append(sent, relay.Outcome{Delivery: d, State: outbox.StateSent})
+			sent = append(sent, storage.Outcome{Delivery: d, State: stored.StateSent})
 		}
 		w.exec(`SELECT pg_current_xact_id()`)
 		w.settle(lease, sent...)
 	}
-	if most := int64(stored/w.page + 3); reads.Load() > most {
-		t.Errorf("%d reads for %d messages, want at most %d", reads.Load(), stored, most)
+	if most := int64(count/w.page + 3); reads.Load() > most {
+		t.Errorf("%d reads for %d messages, want at most %d", reads.Load(), count, most)
 	}
 	w.commit(late)
 	if got := w.receiveSome(lease, 1)[0]; string(got.Message.Payload) != "late" {
@@ -129,14 +129,14 @@ func TestEachMessageBetweenHolesIsSettledOnce(t *testing.T) {
 		lease := w.acquire()
 		defer w.closeLease(lease)
 		unsent := slices.DeleteFunc(w.storedNumbers(), func(seq int64) bool { return sent[seq] })
-		var outcomes []relay.Outcome
+		var outcomes []storage.Outcome
 		for i, d := range w.receiveSome(lease, min(messages, len(unsent))) {
 			if d.Seq != unsent[i] {
 				t.Fatalf("got message %d, want %d", d.Seq, unsent[i])
 			}
 			if messages > len(unsent) || random.IntN(4) == 0 {
 				sent[d.Seq] = true
-				outcomes = append(outcomes, relay.Outcome{Delivery: d, State: outbox.StateSent})
+				outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
 			}
 		}
 		w.settle(lease, outcomes...)

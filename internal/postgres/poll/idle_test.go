@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -49,9 +49,9 @@ func (c *countingPool) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.Batc
 type idleLeases struct {
 	t      *testing.T
 	db     *countingPool
-	leases []relay.Lease
+	leases []storage.Lease
 	stops  []context.CancelFunc
-	got    []chan relay.Delivery
+	got    []chan storage.Delivery
 	ended  []chan error
 }
 
@@ -68,7 +68,7 @@ func newIdleLeases(t *testing.T) *idleLeases {
 	}
 	for _, route := range []string{"one", "two"} {
 		for shard := range 4 {
-			lease, err := store.Acquire(t.Context(), relay.Claim{Route: route, Shard: shard, Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
+			lease, err := store.Acquire(t.Context(), storage.Claim{Route: route, Shard: shard, Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -78,7 +78,7 @@ func newIdleLeases(t *testing.T) *idleLeases {
 	i.db.parked.Store(0)
 	for _, lease := range i.leases {
 		ctx, stop := context.WithCancel(t.Context())
-		got, ended := make(chan relay.Delivery, 10), make(chan error, 1)
+		got, ended := make(chan storage.Delivery, 10), make(chan error, 1)
 		i.stops, i.got, i.ended = append(i.stops, stop), append(i.got, got), append(i.ended, ended)
 		go func() {
 			for {
@@ -109,7 +109,7 @@ func (i *idleLeases) exec(sql string, args ...any) {
 	}
 }
 
-func (i *idleLeases) next(at int) relay.Delivery {
+func (i *idleLeases) next(at int) storage.Delivery {
 	i.t.Helper()
 	select {
 	case d := <-i.got[at]:
@@ -123,7 +123,7 @@ func (i *idleLeases) next(at int) relay.Delivery {
 }
 
 // nextWithin is like next, but fails after so many looks for parked messages. A busy machine delays those, too.
-func (i *idleLeases) nextWithin(looks int64, at int) relay.Delivery {
+func (i *idleLeases) nextWithin(looks int64, at int) storage.Delivery {
 	i.t.Helper()
 	last := i.db.parkedLooks.Load() + looks
 	for began := time.Now(); len(i.got[at]) == 0; time.Sleep(10 * time.Millisecond) {
@@ -170,7 +170,7 @@ func TestIdleLeasesNoticeWhatBecomesDue(t *testing.T) {
 	i.exec(`INSERT INTO postrider.log_2 (id, topic, payload) SELECT gen_random_uuid(), 't', '' FROM generate_series(1, 3)`)
 	for _, at := range []int{2, 2, 2, 6, 6, 6} {
 		d := i.next(at)
-		if err := i.leases[at].Settle(t.Context(), []relay.Outcome{{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: 24 * time.Hour}}); err != nil {
+		if err := i.leases[at].Settle(t.Context(), []storage.Outcome{{Delivery: d, State: stored.StateRetrying, Attempts: 1, RetryAfter: 24 * time.Hour}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -217,7 +217,7 @@ func TestAnotherLeaseAsksWhenOneEnds(t *testing.T) {
 func TestCleaningNothingTakesOneCall(t *testing.T) {
 	t.Parallel()
 	i := newIdleLeases(t)
-	cleaned, err := pgstore.NewCleaner(i.db, pgstore.DefaultSchema, 4).Clean(t.Context(), relay.Retention{Sent: time.Hour, Failed: time.Hour})
+	cleaned, err := pgstore.NewCleaner(i.db, pgstore.DefaultSchema, 4).Clean(t.Context(), storage.Retention{Sent: time.Hour, Failed: time.Hour})
 	if cleaned.More || err != nil {
 		t.Errorf("got %+v and %v", cleaned, err)
 	}

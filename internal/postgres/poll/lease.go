@@ -11,9 +11,9 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres/adopted"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/dueorder"
 	"github.com/postrider/postrider/internal/storage/inflight"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -39,7 +39,7 @@ const (
 	maxNumber = math.MaxInt64 - 1
 )
 
-// lease reads one shard of one route. relay.Lease says which calls may run at the same time.
+// lease reads one shard of one route. storage.Lease says which calls may run at the same time.
 type lease struct {
 	store    *Store
 	watch    *watch
@@ -50,22 +50,22 @@ type lease struct {
 	logTable string
 	takenAt  time.Time
 	adopted  *adopted.Table // the table whose status column Settle writes, or nil
-	hold     bool           // see relay.Claim
+	hold     bool           // see storage.Claim
 
 	fragments atomic.Int64 // see Fragments
 
 	// Only Receive uses these fields.
-	ready           []relay.Delivery // read, but not handed out yet
-	queue           *dueorder.Queue  // orders new and scheduled messages before they are ready
-	parkedNext      bool             // other parked messages get a turn, after scheduled ones or a step of a pass
-	pass            *pass            // a search for many missing numbers; nil if none is running
-	tail            int64            // the highest number that is known to be drawn
-	stride          inflight.Stride  // how many rows to read for each message of the route
-	nextParked      time.Time        // when to read parked messages again
-	newMessagesNext bool             // since parked ones had their turn
-	lastPoll        time.Time        // when the latest poll began that looked for new numbers
-	noneDueSoon     bool             // nothing is parked that comes due before nextParked
-	nextInspection  time.Time        // see checkLog
+	ready           []storage.Delivery // read, but not handed out yet
+	queue           *dueorder.Queue    // orders new and scheduled messages before they are ready
+	parkedNext      bool               // other parked messages get a turn, after scheduled ones or a step of a pass
+	pass            *pass              // a search for many missing numbers; nil if none is running
+	tail            int64              // the highest number that is known to be drawn
+	stride          inflight.Stride    // how many rows to read for each message of the route
+	nextParked      time.Time          // when to read parked messages again
+	newMessagesNext bool               // since parked ones had their turn
+	lastPoll        time.Time          // when the latest poll began that looked for new numbers
+	noneDueSoon     bool               // nothing is parked that comes due before nextParked
+	nextInspection  time.Time          // see checkLog
 	// restoredSeq is a number whose row came with a restored dump. So the id of its transaction
 	// proves nothing.
 	restoredSeq      int64
@@ -106,7 +106,7 @@ type lease struct {
 	watchedUntil time.Time
 }
 
-func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c *pgstore.Cursor) *lease {
+func newLease(s *Store, w *watch, claim storage.Claim, match func(string) bool, c *pgstore.Cursor) *lease {
 	l := &lease{
 		store: s, watch: w, match: cachingMatch(match), cursor: c,
 		reader:   newReader(s.cfg.Pool, s.cfg.Schema, claim.Route, claim.Shard, c.Token()),
@@ -135,22 +135,22 @@ func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c 
 }
 
 // ClosedKeys returns the keys that parked messages blocked when the lease was taken, with the
-// number of these messages. It implements relay.Lease.
+// number of these messages. It implements storage.Lease.
 func (l *lease) ClosedKeys() map[string]int { return l.cursor.Closed }
 
-// Deaths returns how many leases in a row ended in a crash. It implements relay.Lease.
+// Deaths returns how many leases in a row ended in a crash. It implements storage.Lease.
 func (l *lease) Deaths() int { return l.cursor.Deaths() }
 
 // Survived makes the next settle reset the count of crashes. It implements
-// relay.Lease.
+// storage.Lease.
 func (l *lease) Survived() { l.cursor.Survived() }
 
 // Passed returns what the route had passed before its topics were changed. It implements
-// relay.Lease.
-func (l *lease) Passed(ctx context.Context) (relay.Passed, error) { return l.cursor.Passed(ctx) }
+// storage.Lease.
+func (l *lease) Passed(ctx context.Context) (storage.Passed, error) { return l.cursor.Passed(ctx) }
 
 // Deadline returns when the lease ends unless it is renewed, by this process's clock. It
-// implements relay.Lease.
+// implements storage.Lease.
 func (l *lease) Deadline() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,7 +158,7 @@ func (l *lease) Deadline() time.Time {
 }
 
 // Close gives the lease up, so that another relay can take it at once. It implements
-// relay.Lease.
+// storage.Lease.
 func (l *lease) Close(ctx context.Context) error {
 	l.unfollow()
 	l.watch.remove(l)
@@ -192,7 +192,7 @@ func (l *lease) checkTail(ctx context.Context) error {
 // already, and then looks for missing numbers. After that it alternates between parked and
 // new messages. So messages that fail again and again do not delay the others. Scheduled
 // messages count as new ones, and the queue gives them their place.
-func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
+func (l *lease) Receive(ctx context.Context, max int) ([]storage.Delivery, error) {
 	l.finite = contract.IsSingleRun(ctx)
 	if l.finite {
 		l.queue.StopAt(l.cursor.TakenAt())

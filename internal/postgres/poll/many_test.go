@@ -10,12 +10,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/conformance"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -43,7 +44,7 @@ func TestALeaseOfManyEnds(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	for i := range errs {
-		lease, err := store.Acquire(ctx, relay.Claim{Route: fmt.Sprint("route-", i), Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
+		lease, err := store.Acquire(ctx, storage.Claim{Route: fmt.Sprint("route-", i), Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +78,7 @@ func TestALeaseOfManyEnds(t *testing.T) {
 // Every route of a relay is served, however many there are.
 func TestManyRoutes(t *testing.T) {
 	pool, store := migrated(t, pgstore.Options{})
-	conformance.ManyRoutes(t, store, testsize.Pick(25, relay.MaxRoutes), 5*time.Minute, func() {
+	conformance.ManyRoutes(t, store, testsize.Pick(25, defaults.MaxRoutes), 5*time.Minute, func() {
 		err := pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
 			return outbox.NewWriter(pgstore.Pgx{}).Enqueue(t.Context(), tx, outbox.Message{Topic: "orders"})
 		})

@@ -8,9 +8,9 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -31,13 +31,13 @@ func (s *handStream) Follow(_ int, f source.Follower) (leave func()) {
 }
 
 // hand hands a message over, and looks busy for a second more.
-func (s *handStream) hand(d relay.Delivery) { s.handLate(d, -time.Second) }
+func (s *handStream) hand(d storage.Delivery) { s.handLate(d, -time.Second) }
 
-func (s *handStream) handLate(d relay.Delivery, late time.Duration) {
+func (s *handStream) handLate(d storage.Delivery, late time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.follower != nil {
-		s.follower.Committed([]relay.Delivery{d}, 1, 1, late)
+		s.follower.Committed([]storage.Delivery{d}, 1, 1, late)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestMessageMissedByABusyStream(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestMessageMissedByABusyStream(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	receive := func(patience time.Duration) relay.Delivery {
+	receive := func(patience time.Duration) storage.Delivery {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
@@ -112,7 +112,7 @@ func TestIdleStreamNeedsFewPolls(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestIdleStreamNeedsFewPolls(t *testing.T) {
 	}
 	for seq := int64(1); ; seq++ {
 		enqueue()
-		stream.handLate(relay.Delivery{Seq: seq, Streamed: true, Message: outbox.Message{Topic: "t"}}, 0)
+		stream.handLate(storage.Delivery{Seq: seq, Streamed: true, Message: outbox.Message{Topic: "t"}}, 0)
 		receive(maxWait)
 		if _, polls := receive(time.Second); polls <= 8 {
 			break

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -56,8 +56,8 @@ func TestAPollOlderThanThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	acquire := func(route string) relay.Lease {
-		lease, err := store.Acquire(t.Context(), relay.Claim{Route: route, Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
+	acquire := func(route string) storage.Lease {
+		lease, err := store.Acquire(t.Context(), storage.Claim{Route: route, Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +112,7 @@ func TestANewLeaseReadsBeforeItPolls(t *testing.T) {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -48,7 +48,7 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 	if err != nil {
 		return err
 	}
-	split, _ := slices.BinarySearchFunc(got.rows, pos+1, func(d relay.Delivery, n int64) int { return cmp.Compare(d.Seq, n) })
+	split, _ := slices.BinarySearchFunc(got.rows, pos+1, func(d storage.Delivery, n int64) int { return cmp.Compare(d.Seq, n) })
 	late, snapshot := got.rows[:split], got.snapshot
 	fresh, cut := l.cutAfter(most, got.rows[split:])
 
@@ -73,7 +73,7 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 
 // cutAfter cuts the rows off after the given number of messages of the route. The result is the
 // same as that of a statement with a smaller limit.
-func (l *lease) cutAfter(most int, rows []relay.Delivery) (kept []relay.Delivery, cut bool) {
+func (l *lease) cutAfter(most int, rows []storage.Delivery) (kept []storage.Delivery, cut bool) {
 	ours := 0
 	for i := range rows {
 		if !l.match(rows[i].Message.Topic) {
@@ -97,7 +97,7 @@ func (l *lease) raiseSeenXid(got readResult) {
 }
 
 // handOutFound hands out rows whose numbers were missing, and gives up the missing numbers that are holes.
-func (l *lease) handOutFound(late []relay.Delivery, holes []numset.Range) {
+func (l *lease) handOutFound(late []storage.Delivery, holes []numset.Range) {
 	for i := range late {
 		l.gaps.remove(late[i].Seq)
 	}
@@ -119,7 +119,7 @@ func (l *lease) afterProbe(got readResult) {
 
 // page holds the next rows of the message table, as one statement saw them.
 type page struct {
-	rows     []relay.Delivery
+	rows     []storage.Delivery
 	moreRows bool // the message table may have more
 	snapshot *snapshot
 	began    time.Time // before the statement, by the server's clock
@@ -161,7 +161,7 @@ func cachingMatch(match func(topic string) bool) func(topic string) bool {
 
 // handOut queues the rows whose topics the route takes, and skips the others. It also skips the holes
 // around them.
-func (l *lease) handOut(rows []relay.Delivery, holes []numset.Range) {
+func (l *lease) handOut(rows []storage.Delivery, holes []numset.Range) {
 	n := 0
 	for i := 0; i < len(rows); {
 		first := rows[i].Seq

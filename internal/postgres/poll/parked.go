@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// LimitParked implements relay.Lease.
+// LimitParked implements storage.Lease.
 func (l *lease) LimitParked(messages, calls int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,7 +123,7 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 	return nil
 }
 
-// Recall makes pending parked messages due at once. It implements relay.Lease.
+// Recall makes pending parked messages due at once. It implements storage.Lease.
 func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	if err := l.cursor.Recall(ctx, seqs); err != nil {
 		return err
@@ -147,10 +147,10 @@ const listParkedSQL = `SELECT seq, arrival, key, closes, left(error, 400) FROM {
 	WHERE (state, route, shard, seq) > ($3, $1, $2, $4) AND (state, route, shard) <= ($3, $1, $2)
 	ORDER BY state, route, shard, seq LIMIT $5`
 
-// HadParked implements relay.Lease.
+// HadParked implements storage.Lease.
 func (l *lease) HadParked() bool { return l.cursor.AnyParked }
 
-// ListParked implements relay.Lease.
+// ListParked implements storage.Lease.
 func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
 	at := l.routeShard()
 	sql := l.store.cfg.Schema.LogSQL(listParkedSQL, at.Shard)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -31,12 +31,12 @@ func TestAnIdleLeaseDoesNotQueueToRead(t *testing.T) {
 	must(err)
 	store, err := New(Config{Pool: pool})
 	must(err)
-	acquired, err := store.Acquire(ctx, relay.Claim{Route: "route", Owner: "a", TTL: time.Hour, Topics: []string{"**"}})
+	acquired, err := store.Acquire(ctx, storage.Claim{Route: "route", Owner: "a", TTL: time.Hour, Topics: []string{"**"}})
 	must(err)
 	l := acquired.(*lease)
 	got, err := l.Receive(ctx, 1)
 	must(err)
-	must(l.Settle(ctx, []relay.Outcome{{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Hour}}))
+	must(l.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Hour}}))
 	must(l.readParked(ctx, 1))
 
 	for range readsAtOnce {

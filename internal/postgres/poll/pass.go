@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 )
 
 // pass is a search for all missing numbers. If there are many, it takes several statements,
@@ -70,7 +70,7 @@ func (l *lease) stepPass(ctx context.Context) error {
 	//
 	// An id that is unfinished even in this snapshot belongs to another cluster: the row was
 	// restored from a dump. It does not wait.
-	rows := slices.DeleteFunc(got.rows, func(d relay.Delivery) bool {
+	rows := slices.DeleteFunc(got.rows, func(d storage.Delivery) bool {
 		xid := got.xids[d.Seq]
 		return p.firstSnapshot.unfinished(xid) && !got.snapshot.unfinished(xid)
 	})

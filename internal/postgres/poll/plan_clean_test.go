@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -38,7 +38,7 @@ func TestPlansOfCleaning(t *testing.T) {
 	}}
 	cleaner := pgstore.NewCleaner(db, "", 1)
 	for range 3 {
-		if _, err := cleaner.Clean(t.Context(), relay.Retention{Sent: 1, Failed: 1}); err != nil {
+		if _, err := cleaner.Clean(t.Context(), storage.Retention{Sent: 1, Failed: 1}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -44,17 +44,17 @@ func TestPlansOnLargeTables(t *testing.T) {
 	}
 	lease := w.acquire()
 	got := w.receiveSome(lease, 10)
-	settle := func(outcomes ...relay.Outcome) {
+	settle := func(outcomes ...storage.Outcome) {
 		t.Helper()
 		w.settle(lease, outcomes...)
 	}
-	settle(relay.Outcome{Delivery: got[0], State: outbox.StateSent})
+	settle(storage.Outcome{Delivery: got[0], State: stored.StateSent})
 	settle(
-		relay.Outcome{Delivery: got[1], State: outbox.StateRetrying, Attempts: 1},
-		relay.Outcome{Delivery: got[2], State: outbox.StateBlocked},
+		storage.Outcome{Delivery: got[1], State: stored.StateRetrying, Attempts: 1},
+		storage.Outcome{Delivery: got[2], State: stored.StateBlocked},
 	)
-	parked := w.receiveUntil(lease, func(d relay.Delivery) bool { return d.Parked })
-	settle(relay.Outcome{Delivery: parked, State: outbox.StateRetrying, Attempts: 2, RetryAfter: time.Hour})
+	parked := w.receiveUntil(lease, func(d storage.Delivery) bool { return d.Parked })
+	settle(storage.Outcome{Delivery: parked, State: stored.StateRetrying, Attempts: 2, RetryAfter: time.Hour})
 	if err := lease.Recall(t.Context(), []int64{5, 6, 7}); err != nil {
 		t.Fatal(err)
 	}
@@ -172,9 +172,9 @@ func leaseToken(w *world) (token string) {
 	return token
 }
 
-func (w *world) receiveSome(lease relay.Lease, n int) []relay.Delivery {
+func (w *world) receiveSome(lease storage.Lease, n int) []storage.Delivery {
 	w.tb.Helper()
-	var all []relay.Delivery
+	var all []storage.Delivery
 	for len(all) < n {
 		ctx, cancel := context.WithTimeout(w.tb.Context(), maxWait)
 		got, err := lease.Receive(ctx, n-len(all))
@@ -187,7 +187,7 @@ func (w *world) receiveSome(lease relay.Lease, n int) []relay.Delivery {
 	return all
 }
 
-func (w *world) receiveUntil(lease relay.Lease, ok func(relay.Delivery) bool) relay.Delivery {
+func (w *world) receiveUntil(lease storage.Lease, ok func(storage.Delivery) bool) storage.Delivery {
 	w.tb.Helper()
 	for deadline := time.Now().Add(maxWait); time.Now().Before(deadline); {
 		for _, d := range w.receiveSome(lease, 1) {
@@ -197,7 +197,7 @@ func (w *world) receiveUntil(lease relay.Lease, ok func(relay.Delivery) bool) re
 		}
 	}
 	w.tb.Fatal("no such delivery came")
-	return relay.Delivery{}
+	return storage.Delivery{}
 }
 
 // explain plans the statement with plausible values for its parameters.

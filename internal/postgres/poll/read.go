@@ -14,9 +14,9 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -110,8 +110,8 @@ func (r *reader) buildSQL(log uint32) {
 
 // readResult is the result of one statement.
 type readResult struct {
-	rows     []relay.Delivery // in order of number
-	xids     map[int64]uint64 // transaction ids by number, if the caller asked for them
+	rows     []storage.Delivery // in order of number
+	xids     map[int64]uint64   // transaction ids by number, if the caller asked for them
 	snapshot *snapshot
 	origin   int64
 	// doneXid is the transaction that wrote the row with number reader.doneSeq. 0 if there is
@@ -207,7 +207,7 @@ func (r *reader) readOnce(ctx context.Context, numbers []int64, in numset.Range,
 		rows.Close()
 		return readResult{}, r.whyNoSnapshot(ctx, db)
 	}
-	first, _ := slices.BinarySearchFunc(result.rows, in.First, func(d relay.Delivery, n int64) int { return cmp.Compare(d.Seq, n) })
+	first, _ := slices.BinarySearchFunc(result.rows, in.First, func(d storage.Delivery, n int64) int { return cmp.Compare(d.Seq, n) })
 	result.moreRows = limit > 0 && len(result.rows)-first == limit
 	result.proven = withXids
 	return result, nil
@@ -225,7 +225,7 @@ func (r *reader) whyNoSnapshot(ctx context.Context, db pgstore.Querier) error {
 	case standby:
 		return pgstore.ErrStandby
 	case !ours && (outdated == nil || !*outdated): // an outdated lease may be revoked, which its next settle tells
-		return relay.ErrFenced
+		return storage.ErrFenced
 	case outdated == nil:
 		return errWentBack
 	case *outdated:
@@ -254,8 +254,8 @@ func (r *reader) whyUnproven(ctx context.Context, db pgstore.Querier) error {
 	return errReplaced
 }
 
-// Reload implements relay.Lease. It has its own reader, because Receive runs at the same time.
-func (l *lease) Reload(ctx context.Context, seqs []int64) ([]relay.Delivery, error) {
+// Reload implements storage.Lease. It has its own reader, because Receive runs at the same time.
+func (l *lease) Reload(ctx context.Context, seqs []int64) ([]storage.Delivery, error) {
 	if l.reloader == nil {
 		r := l.reader
 		l.reloader = newReader(r.db, r.schema, r.route, r.shard, r.token)

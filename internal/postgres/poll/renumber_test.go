@@ -8,9 +8,9 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 )
 
 // A log's sequence is set back, and a transaction enqueues past the position before
@@ -38,8 +38,8 @@ func wentBackBetween(t *testing.T, w *world, stream source.Stream) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	acquire := func() relay.Lease {
-		lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
+	acquire := func() storage.Lease {
+		lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
 		if err != nil {
 			t.Fatal(err)
 		}

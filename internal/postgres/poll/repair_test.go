@@ -11,13 +11,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
 // acquireRepaired takes the lease after the relay has repaired the shard, and said so.
-func (w *world) acquireRepaired() relay.Lease {
+func (w *world) acquireRepaired() storage.Lease {
 	w.tb.Helper()
 	if _, err := w.tryAcquire(); err == nil || !strings.Contains(err.Error(), "the relay has repaired this") {
 		w.tb.Fatalf("acquire: %v", err)

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // heldSettle holds the answer to a settle of parked messages back, once armed.
@@ -46,7 +46,7 @@ func (r heldResults) Close() error {
 type heldLease struct {
 	t     *testing.T
 	db    *heldSettle
-	lease relay.Lease
+	lease storage.Lease
 }
 
 // newHeldLease enqueues the payloads with one key.
@@ -58,7 +58,7 @@ func newHeldLease(t *testing.T, payloads ...string) *heldLease {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func newHeldLease(t *testing.T, payloads ...string) *heldLease {
 	return &heldLease{t, db, lease}
 }
 
-func (h *heldLease) receive(max int) []relay.Delivery {
+func (h *heldLease) receive(max int) []storage.Delivery {
 	h.t.Helper()
 	ctx, cancel := context.WithTimeout(h.t.Context(), maxWait)
 	defer cancel()
@@ -79,7 +79,7 @@ func (h *heldLease) receive(max int) []relay.Delivery {
 	return got
 }
 
-func (h *heldLease) settle(outcomes ...relay.Outcome) {
+func (h *heldLease) settle(outcomes ...storage.Outcome) {
 	h.t.Helper()
 	if err := h.lease.Settle(h.t.Context(), outcomes); err != nil {
 		h.t.Fatal(err)
@@ -88,7 +88,7 @@ func (h *heldLease) settle(outcomes ...relay.Outcome) {
 
 // receiveDuringSettle returns what is handed out after the outcomes have committed and before
 // Settle has returned.
-func (h *heldLease) receiveDuringSettle(outcomes ...relay.Outcome) []relay.Delivery {
+func (h *heldLease) receiveDuringSettle(outcomes ...storage.Outcome) []storage.Delivery {
 	h.t.Helper()
 	h.db.armed = true
 	settled := make(chan error, 1)
@@ -115,11 +115,11 @@ func TestWhatWasGivenBackIsNotOvertaken(t *testing.T) {
 	if len(all) != 3 {
 		t.Fatalf("%d messages", len(all))
 	}
-	h.settle(relay.Outcome{Delivery: all[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Millisecond},
-		relay.Outcome{Delivery: all[1], State: outbox.StateBlocked},
-		relay.Outcome{Delivery: all[2], State: outbox.StateBlocked})
-	h.settle(relay.Outcome{Delivery: h.receive(1)[0], State: outbox.StateSent, Attempts: 2})
-	early := h.receiveDuringSettle(relay.Outcome{Delivery: h.receive(1)[0], State: outbox.StateBlocked})
+	h.settle(storage.Outcome{Delivery: all[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Millisecond},
+		storage.Outcome{Delivery: all[1], State: stored.StateBlocked},
+		storage.Outcome{Delivery: all[2], State: stored.StateBlocked})
+	h.settle(storage.Outcome{Delivery: h.receive(1)[0], State: stored.StateSent, Attempts: 2})
+	early := h.receiveDuringSettle(storage.Outcome{Delivery: h.receive(1)[0], State: stored.StateBlocked})
 	order := ""
 	for _, d := range append(early, h.receive(10)...) {
 		order += string(d.Message.Payload)
@@ -136,8 +136,8 @@ func TestWhatIsKeptIsNotHandedOutAgain(t *testing.T) {
 	t.Parallel()
 	h := newHeldLease(t, "1", "2")
 	all := h.receive(2)
-	early := h.receiveDuringSettle(relay.Outcome{Delivery: all[0], State: outbox.StateRetrying, Attempts: 1, Kept: true},
-		relay.Outcome{Delivery: all[1], State: outbox.StateBlocked})
+	early := h.receiveDuringSettle(storage.Outcome{Delivery: all[0], State: stored.StateRetrying, Attempts: 1, Kept: true},
+		storage.Outcome{Delivery: all[1], State: stored.StateBlocked})
 	if len(early) > 0 {
 		t.Errorf("%q was handed out though it is in hand", early[0].Message.Payload)
 	}
@@ -163,9 +163,9 @@ func TestAGapThatEndsWhileItIsWrittenLeavesNoRow(t *testing.T) {
 			}
 		}
 	}
-	sent := func(got []relay.Delivery) (outcomes []relay.Outcome) {
+	sent := func(got []storage.Delivery) (outcomes []storage.Outcome) {
 		for _, d := range got {
-			outcomes = append(outcomes, relay.Outcome{Delivery: d, State: outbox.StateSent})
+			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
 		}
 		return outcomes
 	}
@@ -174,7 +174,7 @@ func TestAGapThatEndsWhileItIsWrittenLeavesNoRow(t *testing.T) {
 		<-h.db.committed
 		committed <- late.Commit(t.Context())
 	}()
-	receive := func(all []relay.Delivery) []relay.Delivery {
+	receive := func(all []storage.Delivery) []storage.Delivery {
 		for len(all) < each {
 			all = append(all, h.receive(each)...)
 		}

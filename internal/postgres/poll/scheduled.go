@@ -9,7 +9,7 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// StoreTime implements relay.Lease.
+// StoreTime implements storage.Lease.
 func (l *lease) StoreTime() time.Time { return l.watch.clock.Now() }
 
 func (l *lease) newQueue() *dueorder.Queue {

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // The rows have no not_before and no copy of the payload.
@@ -18,12 +18,12 @@ func TestScheduledRowsOfAnOperatorComeInOrder(t *testing.T) {
 	w.exec(`SELECT postrider.enqueue('t', 'payload', key => 'k') FROM generate_series(1, $1::int)`, n)
 	lease := w.acquire()
 	for range n {
-		w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateSent})
 	}
 	w.exec(`INSERT INTO postrider.parked (route, shard, seq, state, closes, due_at, key, id, topic, created_at, type, content_type)
 		SELECT 'route', 0, seq, 'scheduled', false, now(), key, id, topic, created_at, type, content_type FROM postrider.log_0 ORDER BY seq`)
 	for seq := int64(1); seq <= n+1; seq++ {
-		if d := w.receiveSome(lease, 1)[0]; d.Seq != seq || d.Place != relay.PlaceNext || string(d.Message.Payload) != "payload" {
+		if d := w.receiveSome(lease, 1)[0]; d.Seq != seq || d.Place != storage.PlaceNext || string(d.Message.Payload) != "payload" {
 			t.Fatalf("got %+v, want number %d", d, seq)
 		}
 		if seq == 1 {
@@ -41,10 +41,10 @@ func TestTakeoverKeepsThePlaceOfBlockedScheduledMessages(t *testing.T) {
 	blockUntil := func(n int) {
 		for len(parked) < n {
 			d := w.receiveSome(lease, 1)[0]
-			o := relay.Outcome{Delivery: d, State: d.State}
-			if d.State == outbox.StatePending {
-				if o.State = outbox.StateBlocked; parked == "" {
-					o.State, o.RetryAfter = outbox.StateRetrying, time.Hour
+			o := storage.Outcome{Delivery: d, State: d.State}
+			if d.State == stored.StatePending {
+				if o.State = stored.StateBlocked; parked == "" {
+					o.State, o.RetryAfter = stored.StateRetrying, time.Hour
 				}
 				parked += string(d.Message.Payload)
 			}

@@ -13,10 +13,10 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/servers/pgserver"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Rules that random writers seldom meet: each script passes as it is, and fails
@@ -68,7 +68,7 @@ func newScriptWorld(t testing.TB, server *pgserver.Server, rewrite func(string) 
 	return w
 }
 
-func (w *world) acquire() relay.Lease {
+func (w *world) acquire() storage.Lease {
 	w.tb.Helper()
 	lease, err := w.tryAcquire()
 	if err != nil {
@@ -77,20 +77,20 @@ func (w *world) acquire() relay.Lease {
 	return lease
 }
 
-func (w *world) tryAcquire() (relay.Lease, error) {
+func (w *world) tryAcquire() (storage.Lease, error) {
 	store, err := poll.New(poll.Config{Pool: rewriting{w.pool, w.rewrite}, InlineGaps: w.inline, PageSize: w.page})
 	if err != nil {
 		return nil, err
 	}
-	return store.Acquire(w.tb.Context(), relay.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
+	return store.Acquire(w.tb.Context(), storage.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}})
 }
 
 // receive collects deliveries until there are want of them, settling as it
 // goes, or the time is over.
-func (w *world) receive(lease relay.Lease, want int, within time.Duration) ([]relay.Delivery, error) {
+func (w *world) receive(lease storage.Lease, want int, within time.Duration) ([]storage.Delivery, error) {
 	ctx, cancel := context.WithTimeout(w.tb.Context(), within)
 	defer cancel()
-	var all []relay.Delivery
+	var all []storage.Delivery
 	for len(all) < want {
 		got, err := lease.Receive(ctx, 5000)
 		if ctx.Err() != nil {
@@ -100,9 +100,9 @@ func (w *world) receive(lease relay.Lease, want int, within time.Duration) ([]re
 			return all, err
 		}
 		all = append(all, got...)
-		outcomes := make([]relay.Outcome, len(got))
+		outcomes := make([]storage.Outcome, len(got))
 		for i, d := range got {
-			outcomes[i] = relay.Outcome{Delivery: d, State: outbox.StateSent}
+			outcomes[i] = storage.Outcome{Delivery: d, State: stored.StateSent}
 		}
 		if err := lease.Settle(w.tb.Context(), outcomes); err != nil {
 			return all, err
@@ -113,7 +113,7 @@ func (w *world) receive(lease relay.Lease, want int, within time.Duration) ([]re
 
 // look polls for a while, expecting nothing, and settles, so that what is
 // missing has been looked for with a fence.
-func (w *world) look(lease relay.Lease) {
+func (w *world) look(lease storage.Lease) {
 	w.tb.Helper()
 	for range 3 {
 		if got, err := w.receive(lease, 1, 100*time.Millisecond); len(got) > 0 {
@@ -126,7 +126,7 @@ func (w *world) look(lease relay.Lease) {
 }
 
 // lookUntil looks until a statement returns true.
-func (w *world) lookUntil(lease relay.Lease, sql string, args ...any) {
+func (w *world) lookUntil(lease storage.Lease, sql string, args ...any) {
 	w.tb.Helper()
 	for end, ok := time.Now().Add(maxWait), false; !ok; {
 		w.look(lease)
@@ -235,7 +235,7 @@ func unlistedWriter(w *world) error {
 	lease := w.acquire()
 	tx := w.begin()
 	w.enqueue(tx, "", "late")
-	received := make(chan []relay.Delivery, 1)
+	received := make(chan []storage.Delivery, 1)
 	go func() {
 		ctx, cancel := context.WithTimeout(w.tb.Context(), 2*time.Second)
 		defer cancel()
@@ -316,7 +316,7 @@ func settleDuringTakeover(w *world) error {
 	}
 	settled := make(chan error, 1)
 	go func() {
-		settled <- lease.Settle(w.tb.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StateFailed, Error: "stale", Attempts: 1}})
+		settled <- lease.Settle(w.tb.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateFailed, Error: "stale", Attempts: 1}})
 	}()
 	w.waitFor(`SELECT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock')`)
 	w.commit(takeover)
@@ -325,11 +325,11 @@ func settleDuringTakeover(w *world) error {
 	if err := w.pool.QueryRow(w.tb.Context(), `SELECT count(*) FROM postrider.parked`).Scan(&parked); err != nil {
 		w.tb.Fatal(err)
 	}
-	if !errors.Is(err, relay.ErrFenced) || parked != 0 {
+	if !errors.Is(err, storage.ErrFenced) || parked != 0 {
 		return fmt.Errorf("settle returned %v and wrote %d rows", err, parked)
 	}
 	// The other way of settling, without parking anything.
-	if err := lease.Settle(w.tb.Context(), nil); !errors.Is(err, relay.ErrFenced) {
+	if err := lease.Settle(w.tb.Context(), nil); !errors.Is(err, storage.ErrFenced) {
 		return fmt.Errorf("a renewal returned %v", err)
 	}
 	return nil

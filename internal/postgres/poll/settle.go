@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -28,8 +28,8 @@ const (
 )
 
 // Settle records the outcomes and the reading position in one transaction, and renews the
-// lease. It returns relay.ErrFenced if another relay has taken the lease.
-func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+// lease. It returns storage.ErrFenced if another relay has taken the lease.
+func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	if len(outcomes) == 0 {
 		backoff.Pause(ctx, l.store.pace.renewalDelay(l.reader.shard))
 	}
@@ -59,7 +59,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 		if o.Kept {
 			l.parked.AddUncounted(o.Delivery.Seq) // in flight, though due after this commit
 		}
-		changesParked = changesParked || o.Kept || o.Delivery.Parked && o.State == outbox.StateBlocked
+		changesParked = changesParked || o.Kept || o.Delivery.Parked && o.State == stored.StateBlocked
 	}
 	if changesParked {
 		l.parkedVersion++
@@ -122,7 +122,7 @@ var errInvisible = errors.New("their commit waits for a standby, or they were de
 
 // mustBeVisible returns the numbers of the streamed messages whose rows a settle needs. Parking copies the message from
 // the table or refers to it there, and an UPDATE writes the status into an adopted table.
-func (l *lease) mustBeVisible(outcomes []relay.Outcome) (numbers []int64) {
+func (l *lease) mustBeVisible(outcomes []storage.Outcome) (numbers []int64) {
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Delivery.Streamed && (o.Parks() || l.adopted != nil) {
 			numbers = append(numbers, o.Delivery.Seq)

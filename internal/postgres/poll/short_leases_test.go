@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // Short leases follow each other while transactions stay open and end one by one. Each lease hands
@@ -80,12 +80,12 @@ func TestShortLeasesBesideOpenTransactionsSendEachMessageOnce(t *testing.T) {
 }
 
 // drain receives and settles all that has committed, and expects exactly these payloads.
-func (w *world) drain(lease relay.Lease, want []string) {
+func (w *world) drain(lease storage.Lease, want []string) {
 	w.tb.Helper()
 	ctx, cancel := context.WithTimeout(contract.WithSingleRun(w.tb.Context()), maxWait)
 	defer cancel()
 	var payloads []string
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	for {
 		got, err := lease.Receive(ctx, 1000)
 		if err != nil {
@@ -96,7 +96,7 @@ func (w *world) drain(lease relay.Lease, want []string) {
 		}
 		for _, d := range got {
 			payloads = append(payloads, string(d.Message.Payload))
-			outcomes = append(outcomes, relay.Outcome{Delivery: d, State: outbox.StateSent})
+			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
 		}
 	}
 	if !slices.Equal(payloads, want) {
@@ -108,7 +108,7 @@ func (w *world) drain(lease relay.Lease, want []string) {
 }
 
 // release ends a lease gracefully.
-func (w *world) release(lease relay.Lease) {
+func (w *world) release(lease storage.Lease) {
 	w.tb.Helper()
 	if err := lease.Settle(w.tb.Context(), nil); err != nil {
 		w.tb.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -54,7 +54,7 @@ func TestAStreamedMessageAfterASilenceWaitsForNoPoll(t *testing.T) {
 		l.lastPoll = time.Now()
 		time.Sleep(time.Second)
 		l.noneDueSoon, l.watchedUntil = true, time.Now().Add(time.Second)
-		l.feed.subscription.Committed([]relay.Delivery{{Seq: 1, Streamed: true}}, 0, 0, 0)
+		l.feed.subscription.Committed([]storage.Delivery{{Seq: 1, Streamed: true}}, 0, 0, 0)
 		got, err := l.Receive(t.Context(), 10)
 		if len(got) != 1 || err != nil {
 			t.Errorf("got %v and %v", got, err)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 )
 
 // A route that starts now beside one that has read a large log does not look
@@ -44,7 +44,7 @@ func TestStartNowBesideARouteThatHasRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "now", Owner: "now", TTL: time.Minute, Topics: []string{"**"}, Start: relay.StartNow})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "now", Owner: "now", TTL: time.Minute, Topics: []string{"**"}, Start: storage.StartNow})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -45,8 +45,8 @@ func TestStatementsOfAStart(t *testing.T) {
 		statements.Store(0)
 		store, err := poll.New(poll.Config{Pool: pool})
 		for shard := 0; err == nil && shard < shards; shard++ {
-			var lease relay.Lease
-			if lease, err = store.Acquire(t.Context(), relay.Claim{Route: "route", Shard: shard, Owner: "relay", TTL: time.Hour, Topics: []string{"**"}}); err == nil {
+			var lease storage.Lease
+			if lease, err = store.Acquire(t.Context(), storage.Claim{Route: "route", Shard: shard, Owner: "relay", TTL: time.Hour, Topics: []string{"**"}}); err == nil {
 				_, err = lease.Receive(t.Context(), 1)
 			}
 		}

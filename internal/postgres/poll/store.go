@@ -31,12 +31,12 @@ import (
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/outdated"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/topics"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -77,7 +77,7 @@ type Config struct {
 	InlineGaps int
 }
 
-// Store is a relay.Store on PostgreSQL. Pass it to relay.New, which calls its methods. It is safe
+// Store is a storage.Store on PostgreSQL. Pass it to relay.New, which calls its methods. It is safe
 // for concurrent use.
 type Store struct {
 	cfg       Config
@@ -204,10 +204,10 @@ func (s *Store) opened(ctx context.Context) (int, *watch, error) {
 	return w.shards(), w, nil
 }
 
-// Acquire takes the lease of one shard of one route. It returns relay.ErrHeld if another relay
+// Acquire takes the lease of one shard of one route. It returns storage.ErrHeld if another relay
 // holds the lease. It also returns an error if something could hide messages from the lease, or if
 // sequence numbers of the shard were reissued; see pgstore.Acquire.
-func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *Store) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	s.pace.silence.SetLimit(contract.MaxPollInterval(ctx))
 	lease, err := s.acquire(ctx, claim)
 	return lease, markUnreachable(markDiskFull(err))
@@ -224,7 +224,7 @@ func markDiskFull(err error) error {
 	return err
 }
 
-// markUnreachable wraps the error of a failed connect in a relay.UnreachableError. A server
+// markUnreachable wraps the error of a failed connect in a storage.UnreachableError. A server
 // that answers, for example that the password is wrong, can be reached, unless it is just
 // starting or stopping.
 func markUnreachable(err error) error {
@@ -234,10 +234,10 @@ func markUnreachable(err error) error {
 	if answer, ok := errors.AsType[*pgconn.PgError](err); ok && answer.Code != "57P03" {
 		return pgtx.ExplainFull(err)
 	}
-	return &relay.UnreachableError{Err: err}
+	return &storage.UnreachableError{Err: err}
 }
 
-func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *Store) acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	shards, watch, err := s.opened(ctx)
 	if err != nil {
 		return nil, err
@@ -254,7 +254,7 @@ func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	stood := s.stood[at]
 	s.mu.Unlock()
 	cursor, err := pgstore.Acquire(ctx, sharingPool{s.cfg.Pool, s}, s.cfg.Schema, claim, stood)
-	if err == nil || errors.Is(err, relay.ErrHeld) { // the cursor row exists
+	if err == nil || errors.Is(err, storage.ErrHeld) { // the cursor row exists
 		s.remember(at, nil)
 	}
 	if err != nil {
@@ -283,13 +283,13 @@ func (s *Store) remember(at pgstore.RouteShard, stood *pgstore.Stood) {
 	}
 }
 
-// Coverage implements relay.Store.
+// Coverage implements storage.Store.
 func (s *Store) Coverage() coverage.Tables { return pgstore.Coverage(s.cfg.Pool, s.cfg.Schema) }
 
-// Timers implements relay.Store.
+// Timers implements storage.Store.
 func (s *Store) Timers() timers.Firer { return wakingFirer{s.firer, s} }
 
-// Schedules implements relay.Store.
+// Schedules implements storage.Store.
 func (s *Store) Schedules() schedules.Table {
 	return wakingSchedules{pgstore.Schedules(s.cfg.Pool, s.cfg.Schema), s}
 }
@@ -328,13 +328,13 @@ func (s *Store) expectMessages() {
 	}
 }
 
-// Clean deletes old messages. It implements relay.Store.
-func (s *Store) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {
+// Clean deletes old messages. It implements storage.Store.
+func (s *Store) Clean(ctx context.Context, keep storage.Retention) (storage.Cleaned, error) {
 	s.cleanMu.Lock()
 	defer s.cleanMu.Unlock()
 	shards, w, err := s.opened(ctx)
 	if err != nil {
-		return relay.Cleaned{}, err
+		return storage.Cleaned{}, err
 	}
 	if s.cleans != w {
 		s.cleaner, s.cleans = pgstore.NewCleaner(s.cfg.Pool, s.cfg.Schema, shards), w
@@ -343,20 +343,20 @@ func (s *Store) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned,
 }
 
 // Look registers the relay or renews its registration, and returns the roster: the running relays
-// and the paused routes. It implements relay.Store.
-func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+// and the paused routes. It implements storage.Store.
+func (s *Store) Look(ctx context.Context, self storage.Member, ttl time.Duration) (storage.Roster, error) {
 	s.followAddress(ctx)
 	return pgstore.Look(ctx, s.cfg.Pool, s.cfg.Schema, self, ttl)
 }
 
-// Leave removes the relay's registration. It implements relay.Store.
+// Leave removes the relay's registration. It implements storage.Store.
 func (s *Store) Leave(ctx context.Context, owner string) error {
 	return pgstore.Leave(ctx, s.cfg.Pool, s.cfg.Schema, owner)
 }
 
 // Report stores the relay's report of its current problems and traffic. It implements
-// relay.Store.
-func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error {
+// storage.Store.
+func (s *Store) Report(ctx context.Context, owner string, r storage.Report) error {
 	return pgstore.Report(ctx, s.cfg.Pool, s.cfg.Schema, owner, r)
 }
 
@@ -367,14 +367,14 @@ func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
 }
 
 // KeepReceipts stores the destination and the broker's id of sent messages. It implements
-// relay.Store.
-func (s *Store) KeepReceipts(ctx context.Context, route string, shard int, receipts []relay.Receipt) error {
+// storage.Store.
+func (s *Store) KeepReceipts(ctx context.Context, route string, shard int, receipts []storage.Receipt) error {
 	return pgstore.KeepReceipts(ctx, s.cfg.Pool, s.cfg.Schema, route, shard, receipts)
 }
 
 // Before returns the other routes that have already read messages of these topics. It
-// implements relay.Store.
-func (s *Store) Before(ctx context.Context, route string, topics []string) ([]relay.Predecessor, error) {
+// implements storage.Store.
+func (s *Store) Before(ctx context.Context, route string, topics []string) ([]storage.Predecessor, error) {
 	shards, _, err := s.opened(ctx)
 	if err != nil {
 		return nil, err

@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -33,7 +33,7 @@ func TestMessagesOfOthersAreReadInLargePages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"wanted"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"wanted"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -30,7 +30,7 @@ const (
 type crowd struct {
 	pgstore.DB
 	t       *testing.T
-	claim   relay.Claim
+	claim   storage.Claim
 	queue   batching.Queue
 	cursors [crowdSize]*pgstore.Cursor
 
@@ -39,7 +39,7 @@ type crowd struct {
 }
 
 func newCrowd(t *testing.T, db pgstore.DB, owner string) *crowd {
-	return &crowd{DB: db, t: t, claim: relay.Claim{Owner: owner, TTL: time.Hour, Topics: []string{"**"}}}
+	return &crowd{DB: db, t: t, claim: storage.Claim{Owner: owner, TTL: time.Hour, Topics: []string{"**"}}}
 }
 
 func (c *crowd) Batches() *batching.Queue { return &c.queue }
@@ -143,7 +143,7 @@ func (c *crowd) check(ctx context.Context, i int) error { return c.cursors[i].Ch
 func (c *crowd) close(ctx context.Context, i int) error { return c.cursors[i].Close(ctx) }
 
 // leases takes the lease of each route from one store.
-func (c *crowd) leases(pool pgstore.DB) (leases [crowdSize]relay.Lease) {
+func (c *crowd) leases(pool pgstore.DB) (leases [crowdSize]storage.Lease) {
 	store, err := poll.New(poll.Config{Pool: pool})
 	must(c.t, err)
 	for i := range leases {
@@ -184,7 +184,7 @@ func TestABatchLoadsTheStateOfEachRoute(t *testing.T) {
 	open := w.begin()
 	defer open.Rollback(t.Context())
 	w.enqueue(open, "", "commits later")
-	c.claim.Start = relay.StartNow
+	c.claim.Start = storage.StartNow
 	c.all(c.acquire)
 	c.wantBatches()
 	w.exec(`INSERT INTO postrider.gap (route, shard, id, numbers) VALUES ('7', 0, 1, '{[2,3)}')`)
@@ -243,11 +243,11 @@ func TestABrokenRouteFailsAlone(t *testing.T) {
 
 	w.exec(`UPDATE postrider.cursor SET token = gen_random_uuid(), owner = 'b' WHERE route = '7'`)
 	for _, call := range []routeCall{c.settle, c.check, c.heal} {
-		fails(call, relay.ErrFenced.Error())
+		fails(call, storage.ErrFenced.Error())
 		c.wantBatches()
 	}
 	c.all(c.close)
-	fails(c.acquire, relay.ErrHeld.Error())
+	fails(c.acquire, storage.ErrHeld.Error())
 }
 
 func TestTwoRelaysAskInOppositeOrder(t *testing.T) {
@@ -257,7 +257,7 @@ func TestTwoRelaysAskInOppositeOrder(t *testing.T) {
 		first := a.start(a.acquire)
 		second := b.start(func(ctx context.Context, i int) error { return b.acquire(ctx, crowdSize-1-i) })
 		for i := range crowdSize {
-			if x, y := first[i](), second[crowdSize-1-i](); x != nil && y != nil || !errors.Is(errors.Join(x, y), relay.ErrHeld) {
+			if x, y := first[i](), second[crowdSize-1-i](); x != nil && y != nil || !errors.Is(errors.Join(x, y), storage.ErrHeld) {
 				t.Fatalf("route %d: %v and %v, want one lease and one refusal", i, x, y)
 			}
 		}
@@ -302,7 +302,7 @@ func TestABatchLocksNoRowOfAnotherRelay(t *testing.T) {
 			t.Error(err)
 		}
 	}}, "b")
-	if err := c.allBut(odd, c.acquire)(); !errors.Is(err, relay.ErrHeld) {
+	if err := c.allBut(odd, c.acquire)(); !errors.Is(err, storage.ErrHeld) {
 		t.Errorf("the other relay's route: %v", err)
 	}
 }
@@ -380,7 +380,7 @@ func poolOf(t *testing.T, w *world, connections int32) *pgxpool.Pool {
 	return pool
 }
 
-func renewsBesideWaiters(t *testing.T, w *world, lease relay.Lease) {
+func renewsBesideWaiters(t *testing.T, w *world, lease storage.Lease) {
 	w.waitFor(`SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
 	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 	defer cancel()

@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // shortReceive is how long a reader waits before it settles, and longReceive how
@@ -56,12 +56,12 @@ func (r *reader) readUntilKilled(ctx context.Context, writersDone <-chan struct{
 	if err != nil {
 		return false, err
 	}
-	lease, err := store.Acquire(ctx, relay.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"t"}})
+	lease, err := store.Acquire(ctx, storage.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"t"}})
 	if err != nil {
 		return false, err
 	}
 	mine := map[int64]bool{}
-	var unsettled []relay.Outcome
+	var unsettled []storage.Outcome
 	quiet := time.Now()
 	patience := shortReceive
 	for {
@@ -86,7 +86,7 @@ func (r *reader) readUntilKilled(ctx context.Context, writersDone <-chan struct{
 			if err := r.take(d); err != nil {
 				return false, err
 			}
-			unsettled = append(unsettled, relay.Outcome{Delivery: d, State: outbox.StateSent})
+			unsettled = append(unsettled, storage.Outcome{Delivery: d, State: stored.StateSent})
 			quiet = time.Now()
 		}
 		if stop {
@@ -121,7 +121,7 @@ func (r *reader) readUntilKilled(ctx context.Context, writersDone <-chan struct{
 }
 
 // take checks one delivery.
-func (r *reader) take(d relay.Delivery) error {
+func (r *reader) take(d storage.Delivery) error {
 	m := d.Message
 	if r.settled[m.ID] {
 		return fmt.Errorf("number %d came again although it was settled", d.Seq)

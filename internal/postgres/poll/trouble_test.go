@@ -12,9 +12,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 )
 
 // A transaction that has enqueued stays open while many others commit: none of
@@ -94,7 +94,7 @@ func TestForeignTransactionsKeepNoGapsAlive(t *testing.T) {
 
 // unsettled waits until that many numbers are unsettled or missing, by what the
 // database has of it.
-func (w *world) unsettled(lease relay.Lease, want int) {
+func (w *world) unsettled(lease storage.Lease, want int) {
 	w.tb.Helper()
 	deadline := time.Now().Add(maxWait)
 	for {

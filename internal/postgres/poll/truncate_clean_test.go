@@ -10,8 +10,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -32,7 +32,7 @@ func TestCleaningLeavesNumbersGivenOutAgain(t *testing.T) {
 						t.Fatal(err)
 					}
 					for more := true; more; {
-						cleaned, err := store.Clean(t.Context(), relay.Retention{Sent: time.Nanosecond, Failed: relay.Keep})
+						cleaned, err := store.Clean(t.Context(), storage.Retention{Sent: time.Nanosecond, Failed: storage.Keep})
 						if err != nil {
 							t.Fatal(err)
 						}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 )
@@ -158,7 +159,7 @@ func TestALogBegunAnewBetweenTwoLooks(t *testing.T) {
 			if err := lease.Settle(t.Context(), nil); (err != nil) != (test.sql == anew) { // the position is not of the new sequence
 				t.Fatalf("settle: %v", err)
 			}
-			var got []relay.Delivery
+			var got []storage.Delivery
 			var err error
 			if test.looked || test.sql == anew { // otherwise the relay stops here
 				ctx, cancel := context.WithTimeout(t.Context(), maxWait)

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // A server that is starting cannot be reached yet. One that refuses the login can.
@@ -38,7 +38,7 @@ func TestAnUnreachableServer(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err = store.Shards(t.Context())
-			if _, got := errors.AsType[*relay.UnreachableError](err); err == nil || got != test.want {
+			if _, got := errors.AsType[*storage.UnreachableError](err); err == nil || got != test.want {
 				t.Errorf("unreachable: %v, want %v: %v", got, test.want, err)
 			}
 		})

@@ -7,8 +7,8 @@ package source
 import (
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // LSN is a position in PostgreSQL's write-ahead log, in bytes from its start.
@@ -57,7 +57,7 @@ type Follower interface {
 	// and the moment when the server sent it.
 	//
 	// The follower may keep and modify the slice, but not the data that its rows point to.
-	Committed(rows []relay.Delivery, from LSN, next uint64, late time.Duration)
+	Committed(rows []storage.Delivery, from LSN, next uint64, late time.Duration)
 	// Lost reports that some messages may not arrive, because the stream has ended or stalled. The
 	// stream may call it at any time. The follower ignores anything delivered afterwards.
 	Lost()

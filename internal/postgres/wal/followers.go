@@ -11,7 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
 	"github.com/postrider/postrider/internal/postgres/source"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -85,7 +85,7 @@ func (s *Stream) allFollowers() (all []source.Follower) {
 }
 
 // handOut gives the rows to all followers of the shard. Each follower gets a slice of its own.
-func (s *Stream) handOut(shard int, rows []relay.Delivery, from source.LSN, next uint64, late time.Duration) {
+func (s *Stream) handOut(shard int, rows []storage.Delivery, from source.LSN, next uint64, late time.Duration) {
 	s.mu.Lock()
 	some := make([]source.Follower, 0, len(s.followers[shard]))
 	for f := range s.followers[shard] {

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -38,7 +38,7 @@ type reader struct {
 
 // pendingRows holds messages of one shard that are not handed over yet.
 type pendingRows struct {
-	rows     []relay.Delivery
+	rows     []storage.Delivery
 	bytes    int
 	xidLimit uint64 // greater than the id of each transaction
 }
@@ -247,7 +247,7 @@ type decoder struct {
 }
 
 // decodeInsert decodes one Insert message. xid is the id of its transaction.
-func (d *decoder) decodeInsert(t *table, data []byte, now time.Time) (row relay.Delivery, xid uint64, err error) {
+func (d *decoder) decodeInsert(t *table, data []byte, now time.Time) (row storage.Delivery, xid uint64, err error) {
 	if d.values, err = insertValues(data, d.values[:0]); err != nil {
 		return row, 0, err
 	}

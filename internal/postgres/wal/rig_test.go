@@ -16,9 +16,9 @@ import (
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/servers/pgserver"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -153,18 +153,18 @@ func eventually(t testing.TB, what string, check func() error) {
 // consumer reads the shard as a relay does.
 type consumer struct {
 	r    *rig
-	hold func(relay.Delivery) bool // what it does not settle
+	hold func(storage.Delivery) bool // what it does not settle
 
 	mu       sync.Mutex
 	got      map[uuid.UUID]int
 	order    []string // payloads
 	streamed int
-	held     []relay.Outcome
+	held     []storage.Outcome
 	stop     func()
 }
 
 // startConsumer begins to read; slow is the pause between polls where no stream feeds.
-func (r *rig) startConsumer(s *wal.Stream, slow time.Duration, hold func(relay.Delivery) bool) *consumer {
+func (r *rig) startConsumer(s *wal.Stream, slow time.Duration, hold func(storage.Delivery) bool) *consumer {
 	r.t.Helper()
 	c := &consumer{r: r, hold: hold, got: map[uuid.UUID]int{}}
 	config := poll.Config{Pool: r.pool, MinInterval: slow, MaxInterval: slow}
@@ -190,8 +190,8 @@ func (r *rig) startConsumer(s *wal.Stream, slow time.Duration, hold func(relay.D
 	return c
 }
 
-func (c *consumer) lease(ctx context.Context, store relay.Store) error {
-	lease, err := store.Acquire(ctx, relay.Claim{Route: "route", Owner: "consumer", TTL: 15 * time.Second, Topics: []string{"**"}})
+func (c *consumer) lease(ctx context.Context, store storage.Store) error {
+	lease, err := store.Acquire(ctx, storage.Claim{Route: "route", Owner: "consumer", TTL: 15 * time.Second, Topics: []string{"**"}})
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (c *consumer) lease(ctx context.Context, store relay.Store) error {
 }
 
 // take returns what is to be settled.
-func (c *consumer) take(got []relay.Delivery) (outcomes []relay.Outcome) {
+func (c *consumer) take(got []storage.Delivery) (outcomes []storage.Outcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, d := range got {
@@ -223,7 +223,7 @@ func (c *consumer) take(got []relay.Delivery) (outcomes []relay.Outcome) {
 		if d.Streamed {
 			c.streamed++
 		}
-		o := relay.Outcome{Delivery: d, State: outbox.StateSent}
+		o := storage.Outcome{Delivery: d, State: stored.StateSent}
 		if c.hold != nil && c.hold(d) {
 			c.held = append(c.held, o)
 		} else {
@@ -287,7 +287,7 @@ func (c *consumer) awaitStreamed() {
 }
 
 // startFedConsumer begins a stream and a consumer that messages come to by it.
-func (r *rig) startFedConsumer(change func(*wal.Config), hold func(relay.Delivery) bool) (s *wal.Stream, c *consumer, stop func()) {
+func (r *rig) startFedConsumer(change func(*wal.Config), hold func(storage.Delivery) bool) (s *wal.Stream, c *consumer, stop func()) {
 	r.t.Helper()
 	s, stop = r.startStream(change)
 	r.awaitStreaming(s)

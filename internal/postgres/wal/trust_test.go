@@ -14,8 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/postgres/wal"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 )
 
 // confirmedPast is whether the slot's confirmed place is at or past another.
@@ -42,7 +42,7 @@ func TestConfirmedUpToTheFirstUnsettled(t *testing.T) {
 func confirmedUpToTheFirstUnsettled(t *testing.T, byPoll bool) {
 	t.Parallel()
 	r := newRig(t)
-	_, c, _ := r.startFedConsumer(nil, func(d relay.Delivery) bool { return strings.HasPrefix(string(d.Message.Payload), "large") })
+	_, c, _ := r.startFedConsumer(nil, func(d storage.Delivery) bool { return strings.HasPrefix(string(d.Message.Payload), "large") })
 	defer r.keepsItsConnection()()
 	goOn := func() {}
 	if byPoll {
@@ -171,7 +171,7 @@ func TestInvalidated(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	r := newRig(t, "max_slot_wal_keep_size=1MB", "max_wal_size=32MB", "wal_keep_size=0")
-	s, c, _ := r.startFedConsumer(nil, func(d relay.Delivery) bool { return string(d.Message.Payload) == "held" })
+	s, c, _ := r.startFedConsumer(nil, func(d storage.Delivery) bool { return string(d.Message.Payload) == "held" })
 	held := r.enqueue("held") // so that nothing after it is confirmed
 	c.awaitMessages(held)
 	for range 4 {
@@ -197,7 +197,7 @@ func TestGivenUp(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	r := newRig(t)
-	s, c, _ := r.startFedConsumer(func(c *wal.Config) { c.MaxRetained = 20 << 20 }, func(d relay.Delivery) bool { return string(d.Message.Payload) == "held" })
+	s, c, _ := r.startFedConsumer(func(c *wal.Config) { c.MaxRetained = 20 << 20 }, func(d storage.Delivery) bool { return string(d.Message.Payload) == "held" })
 	c.awaitMessages(r.enqueue("held"))
 	r.exec(`CREATE TABLE other (n text)`)
 	for range 4 {

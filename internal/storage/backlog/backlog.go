@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 const (
@@ -82,15 +82,15 @@ func Count(routes []admin.RouteStatus, read Reader) error {
 // newTally leaves out the shards whose topics are not known. All their numbers go on counting.
 func newTally(r *admin.RouteStatus) tally {
 	t := tally{takes: map[int]func(string) bool{}}
-	var topics []string
+	var patterns []string
 	var takes func(string) bool
 	for _, s := range r.Shards {
 		if s.Tail <= s.Position {
 			continue
 		}
-		if !slices.Equal(topics, s.Topics) {
-			topics = s.Topics
-			takes, _ = relay.Matcher(topics)
+		if !slices.Equal(patterns, s.Topics) {
+			patterns = s.Topics
+			takes, _ = topics.Matcher(patterns)
 		}
 		if takes != nil {
 			t.takes[s.Shard], t.unread = takes, t.unread+s.Tail-s.Position
@@ -208,12 +208,12 @@ func CountUnsettled(routes []admin.RouteStatus, unsettled map[int][]Window, read
 // matchers returns the topic matcher of each shard.
 func matchers(r *admin.RouteStatus) map[int]func(string) bool {
 	all := map[int]func(string) bool{}
-	var topics []string
+	var patterns []string
 	var takes func(string) bool
 	for _, s := range r.Shards {
-		if !slices.Equal(topics, s.Topics) {
-			topics = s.Topics
-			takes, _ = relay.Matcher(topics)
+		if !slices.Equal(patterns, s.Topics) {
+			patterns = s.Topics
+			takes, _ = topics.Matcher(patterns)
 		}
 		all[s.Shard] = takes
 	}

@@ -138,7 +138,7 @@ func (c *Cursor) Wanted() (patterns []string) {
 // Outdated reports whether the last lease has other topics than the next one.
 func (c *Cursor) Outdated() bool { return !topics.Same(c.Topics, c.Wanted()) }
 
-// Request goes with a relay.Claim.
+// Request goes with a storage.Claim.
 type Request struct {
 	Subscriber
 	Live      Live
@@ -171,7 +171,7 @@ func (c *Cursor) Acquire(r *Request, claimed []string) (changed bool, err error)
 	return c.Encode(), nil
 }
 
-// Grant tells the caller of relay.Store.Acquire the topics of its lease. r may be nil.
+// Grant tells the caller of storage.Store.Acquire the topics of its lease. r may be nil.
 func (r *Request) Grant(patterns []string) {
 	if r != nil {
 		r.Reads = patterns

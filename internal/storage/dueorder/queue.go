@@ -12,9 +12,9 @@ import (
 	"sort"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -32,14 +32,14 @@ type Queue struct {
 	source Source
 	cutoff time.Time // see StopAt
 
-	rows     []relay.Delivery // from the message table, in the order in which they were read
-	complete time.Time        // all messages that were committed before it have been added
+	rows     []storage.Delivery // from the message table, in the order in which they were read
+	complete time.Time          // all messages that were committed before it have been added
 
 	// held are scheduled messages that were first read after their time, ordered by it. To park them
 	// would make a backlog wait for a commit at each one.
-	held      []relay.Delivery
+	held      []storage.Delivery
 	heldBytes int
-	evicted   []relay.Delivery // from held, to be parked
+	evicted   []storage.Delivery // from held, to be parked
 
 	parking      map[int64]time.Time // due times by number: handed out to be parked, and not settled
 	firstParking time.Time
@@ -56,7 +56,7 @@ func NewQueue(source Source) *Queue {
 func (q *Queue) StopAt(t time.Time) { q.cutoff = t }
 
 // Add appends rows from the message table. It keeps the slice.
-func (q *Queue) Add(rows []relay.Delivery) {
+func (q *Queue) Add(rows []storage.Delivery) {
 	if len(q.rows) == 0 {
 		q.rows = rows
 	} else {
@@ -107,18 +107,18 @@ func (q *Queue) first() time.Time {
 
 // Take returns the next messages, at most limit. If it returns none and the Queue is still Ready, the
 // next message waits for a Settle.
-func (q *Queue) Take(ctx context.Context, limit int) ([]relay.Delivery, error) {
+func (q *Queue) Take(ctx context.Context, limit int) ([]storage.Delivery, error) {
 	if n := min(limit, len(q.rows)); n > 0 && q.unaffected(q.rows[:n]) {
 		return cut(&q.rows, n), nil
 	}
 	q.checkParking()
 	var (
-		out  []relay.Delivery
+		out  []storage.Delivery
 		page Page // not kept between calls, because an operator may change its rows
 		read bool
 	)
-	for bytes := 0; len(out) < limit && bytes < relay.PageBytes; {
-		var d relay.Delivery
+	for bytes := 0; len(out) < limit && bytes < storage.PageBytes; {
+		var d storage.Delivery
 		switch first := q.first(); {
 		case len(q.evicted) > 0:
 			d = q.park(pop(&q.evicted))
@@ -158,7 +158,7 @@ func (q *Queue) Take(ctx context.Context, limit int) ([]relay.Delivery, error) {
 }
 
 // unaffected reports whether the rows can be handed out as they are.
-func (q *Queue) unaffected(rows []relay.Delivery) bool {
+func (q *Queue) unaffected(rows []storage.Delivery) bool {
 	first := q.first()
 	for i := range rows {
 		if m := &rows[i].Message; !m.NotBefore.IsZero() || reached(first, m.CreatedAt) {
@@ -185,9 +185,9 @@ func (q *Queue) lastPosition() time.Time {
 	return last
 }
 
-func positionOf(d *relay.Delivery) time.Time {
+func positionOf(d *storage.Delivery) time.Time {
 	at := later(d.Message.CreatedAt, Epoch)
-	if d.State == outbox.StatePending && !delayed(&d.Message) {
+	if d.State == stored.StatePending && !delayed(&d.Message) {
 		return later(at, d.Message.NotBefore)
 	}
 	return at
@@ -197,18 +197,18 @@ func delayed(m *outbox.Message) bool { return m.NotBefore.After(m.CreatedAt.Add(
 
 // hasExpiredWhenDue reports whether a message has expired after its time had come. It keeps its place, because a handler's
 // give-up function may get it. An erased message also expires, perhaps before its time.
-func hasExpiredWhenDue(d *relay.Delivery) bool {
+func hasExpiredWhenDue(d *storage.Delivery) bool {
 	m := &d.Message
-	return d.State == outbox.StateExpired && m.ContentType != stored.ErasedContentType && !m.Expires.Before(m.NotBefore)
+	return d.State == stored.StateExpired && m.ContentType != stored.ErasedContentType && !m.Expires.Before(m.NotBefore)
 }
 
 // route decides whether a row is handed out as it is, is handed out to be parked, or is held.
-func (q *Queue) route(d *relay.Delivery) (held bool) {
+func (q *Queue) route(d *storage.Delivery) (held bool) {
 	due := d.Message.NotBefore
 	switch {
-	case delayed(&d.Message) && (d.State == outbox.StatePending || hasExpiredWhenDue(d)):
+	case delayed(&d.Message) && (d.State == stored.StatePending || hasExpiredWhenDue(d)):
 		held = q.cutoff.IsZero() || !due.After(q.cutoff)
-	case d.State == outbox.StateScheduled:
+	case d.State == stored.StateScheduled:
 		// A stream reports an older state than a poll. Among equal times, parked messages go first.
 		held = len(q.held) > 0 && !due.After(q.held[len(q.held)-1].Message.NotBefore)
 	default:
@@ -222,9 +222,9 @@ func (q *Queue) route(d *relay.Delivery) (held bool) {
 	return held
 }
 
-func (q *Queue) hold(d relay.Delivery) {
-	if d.State == outbox.StateScheduled {
-		d.State = outbox.StatePending
+func (q *Queue) hold(d storage.Delivery) {
+	if d.State == stored.StateScheduled {
+		d.State = stored.StatePending
 	}
 	at := sort.Search(len(q.held), func(i int) bool { return q.held[i].Message.NotBefore.After(d.Message.NotBefore) })
 	q.held = slices.Insert(q.held, at, d)
@@ -234,8 +234,8 @@ func (q *Queue) hold(d relay.Delivery) {
 }
 
 // park returns the delivery that makes the relay park the message.
-func (q *Queue) park(d relay.Delivery) relay.Delivery {
-	d.State = outbox.StateScheduled
+func (q *Queue) park(d storage.Delivery) storage.Delivery {
+	d.State = stored.StateScheduled
 	q.parking[d.Seq] = d.Message.NotBefore
 	q.firstParking = earlier(q.firstParking, d.Message.NotBefore)
 	return d
@@ -325,6 +325,6 @@ type Page struct {
 
 // Row is a parked message.
 type Row struct {
-	relay.Delivery
+	storage.Delivery
 	Due time.Time
 }

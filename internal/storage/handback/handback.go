@@ -1,13 +1,12 @@
-// Package handback decides which outcomes relay.Lease's HandBack records, for all stores.
+// Package handback decides which outcomes storage.Lease's HandBack records, for all stores.
 package handback
 
 import (
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Row is what a store has under a number now.
@@ -18,7 +17,7 @@ type Row struct {
 
 	// These are zero unless the message is parked.
 
-	State    outbox.State
+	State    stored.State
 	Replay   int64
 	Attempts int
 	Class    string // of the error that the row has
@@ -27,14 +26,14 @@ type Row struct {
 // Plan is what a store must record.
 type Plan struct {
 	// Erased comes first. It parks the erased messages as a lease does that reads them, which discards them.
-	Erased []relay.Outcome
+	Erased []storage.Outcome
 	// Outcomes have Delivery.Parked and the key as they are in the store. A key from memory could undo an erasure.
-	Outcomes []relay.Outcome
+	Outcomes []storage.Outcome
 	Progress coverage.Progress
 }
 
 // Seqs returns the numbers of the outcomes' messages.
-func Seqs(outcomes []relay.Outcome) []int64 {
+func Seqs(outcomes []storage.Outcome) []int64 {
 	seqs := make([]int64, len(outcomes))
 	for i := range outcomes {
 		seqs[i] = outcomes[i].Delivery.Seq
@@ -43,7 +42,7 @@ func Seqs(outcomes []relay.Outcome) []int64 {
 }
 
 // Select compares the outcomes with the store's rows and its saved progress.
-func Select(outcomes []relay.Outcome, rows map[int64]Row, saved coverage.Progress) Plan {
+func Select(outcomes []storage.Outcome, rows map[int64]Row, saved coverage.Progress) Plan {
 	plan := Plan{Progress: coverage.Progress{Pos: saved.Pos, Unsettled: saved.Unsettled.Clone()}}
 	for _, o := range outcomes {
 		d := &o.Delivery
@@ -56,10 +55,10 @@ func Select(outcomes []relay.Outcome, rows map[int64]Row, saved coverage.Progres
 		if !d.Parked && !plan.settle(d.Seq) {
 			continue
 		}
-		if row.Erased && !d.Parked && o.State != outbox.StateSent {
+		if row.Erased && !d.Parked && o.State != stored.StateSent {
 			d.Message.ContentType = stored.ErasedContentType
-			plan.Erased = append(plan.Erased, relay.Outcome{Delivery: *d, State: outbox.StateExpired})
-			d.Parked, row.State = true, outbox.StateDiscarded
+			plan.Erased = append(plan.Erased, storage.Outcome{Delivery: *d, State: stored.StateExpired})
+			d.Parked, row.State = true, stored.StateDiscarded
 		}
 		if row.takes(&o) {
 			plan.Outcomes = append(plan.Outcomes, o)
@@ -69,18 +68,18 @@ func Select(outcomes []relay.Outcome, rows map[int64]Row, saved coverage.Progres
 }
 
 // takes reports whether the outcome is still to be recorded in the row.
-func (r Row) takes(o *relay.Outcome) bool {
+func (r Row) takes(o *storage.Outcome) bool {
 	hasAttempt := r.Class != "" && r.State == o.State && r.Attempts == o.Attempts && o.Attempts > o.Delivery.Attempts
-	isRetried := r.State == outbox.StateRetrying && r.Attempts == 0 && !o.Delivery.Retried
+	isRetried := r.State == stored.StateRetrying && r.Attempts == 0 && !o.Delivery.Retried
 	switch {
-	case o.State == outbox.StateSent:
+	case o.State == stored.StateSent:
 		return true
 	case hasAttempt: // a write has succeeded whose response was lost
 		return false
 	case stored.IsLeftCall(o.Error): // the call may be running, whatever an operator has done
 		return true
 	}
-	return !isRetried && r.State != outbox.StateFailed && r.State != outbox.StateDiscarded
+	return !isRetried && r.State != stored.StateFailed && r.State != stored.StateDiscarded
 }
 
 // settle moves the progress past a number, and reports whether that was unsettled. Other numbers on the way become unsettled.

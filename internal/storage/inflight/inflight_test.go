@@ -5,9 +5,10 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 func one(seq int64) []numset.Range { return []numset.Range{{First: seq, Last: seq}} }
@@ -77,7 +78,7 @@ func TestEachBandHasRoom(t *testing.T) {
 					t.Errorf("limit %d, order %v: band %d has no room", limit, p.Order(), band)
 				}
 				for p.Room(band) > 0 {
-					p.Add(&relay.Delivery{Seq: int64(p.Len())}, band)
+					p.Add(&storage.Delivery{Seq: int64(p.Len())}, band)
 				}
 			}
 			if p.Len() > max(limit*3/2, 6) {
@@ -91,10 +92,10 @@ func TestKeysShareTheWindow(t *testing.T) {
 	for keys, want := range map[int]int{1: 375, 5: 75, 1000: 1} {
 		var p Parked
 		p.Limit(1000, 16)
-		var outcomes []relay.Outcome
+		var outcomes []storage.Outcome
 		for k := range keys {
-			d := relay.Delivery{Message: outbox.Message{Key: fmt.Sprint(k)}, Parked: true, Place: relay.PlaceKept}
-			outcomes = append(outcomes, relay.Outcome{Delivery: d, State: outbox.StateSent})
+			d := storage.Delivery{Message: outbox.Message{Key: fmt.Sprint(k)}, Parked: true, Place: storage.PlaceKept}
+			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
 		}
 		for range 10 {
 			p.Promote(outcomes, false)

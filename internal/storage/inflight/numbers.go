@@ -5,8 +5,8 @@ package inflight
 import (
 	"slices"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -102,7 +102,7 @@ func (s *Numbers) isPadding(seq int64) bool { return s.padding[seq/64]&bit(seq) 
 func bit(seq int64) uint64 { return 1 << (seq & 63) }
 
 // Settled returns the numbers in the message table that have an outcome now.
-func Settled(outcomes []relay.Outcome) []numset.Range {
+func Settled(outcomes []storage.Outcome) []numset.Range {
 	numbers := make([]int64, 0, len(outcomes))
 	for i := range outcomes {
 		if o := &outcomes[i]; !o.Delivery.Parked && !o.Returned() {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"math"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // The bands take turns within a window. The relay sets it to a quarter of the shard's part of
@@ -47,7 +47,7 @@ type entry struct {
 	isChanged bool
 }
 
-// Limit sets the limits of relay.Lease's LimitParked.
+// Limit sets the limits of storage.Lease's LimitParked.
 func (p *Parked) Limit(messages, calls int) { p.limit, p.calls = max(messages, 1), max(calls, 1) }
 
 // Window returns the room of a band that is alone, and the limit of one read. It has two messages for
@@ -99,7 +99,7 @@ func (p *Parked) Order() (order [Bands]Band) {
 func (p *Parked) Served(b Band) { p.first = (b + 1) % Bands }
 
 // Add records that a message was handed out from a band.
-func (p *Parked) Add(d *relay.Delivery, b Band) {
+func (p *Parked) Add(d *storage.Delivery, b Band) {
 	e := entry{band: b, isChanged: d.Changed()}
 	if b == Unblocked {
 		e.key = d.Message.Key
@@ -129,7 +129,7 @@ func (p *Parked) add(seq int64, e entry) {
 
 // Settle frees the room of messages whose outcomes are committed. A returned message stays in the set,
 // because the lease must not hand it out again.
-func (p *Parked) Settle(outcomes []relay.Outcome) {
+func (p *Parked) Settle(outcomes []storage.Outcome) {
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Delivery.Parked && !o.Kept {
 			p.remove(o.Delivery.Seq)

@@ -3,8 +3,8 @@ package inflight
 import (
 	"cmp"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 const (
@@ -45,7 +45,7 @@ type keyChange struct {
 //
 // A store reads the band Unblocked in order of arrival, so an old backlog always comes first. To let
 // other keys in, the active keys share three quarters of the window, and leave the rest free.
-func (p *Parked) Promote(outcomes []relay.Outcome, hold bool) Pages {
+func (p *Parked) Promote(outcomes []storage.Outcome, hold bool) Pages {
 	changes := p.keyChanges(outcomes, hold)
 	if len(changes) == 0 {
 		return nil
@@ -90,12 +90,12 @@ func (p *Parked) grow(c keyChange) int {
 	return page
 }
 
-func (p *Parked) keyChanges(outcomes []relay.Outcome, hold bool) (changes []keyChange) {
+func (p *Parked) keyChanges(outcomes []storage.Outcome, hold bool) (changes []keyChange) {
 	index := map[string]int{}
 	for i := range outcomes {
 		o, d := &outcomes[i], &outcomes[i].Delivery
 		key := d.Message.Key
-		if key == "" || o.Returned() || o.State == outbox.StateSent && !d.Parked {
+		if key == "" || o.Returned() || o.State == stored.StateSent && !d.Parked {
 			continue
 		}
 		if _, ok := index[key]; !ok {
@@ -104,11 +104,11 @@ func (p *Parked) keyChanges(outcomes []relay.Outcome, hold bool) (changes []keyC
 		}
 		c := &changes[index[key]]
 		switch {
-		case o.State == outbox.StateBlocked:
-			c.reblocked = c.reblocked || d.Place == relay.PlaceKept
+		case o.State == stored.StateBlocked:
+			c.reblocked = c.reblocked || d.Place == storage.PlaceKept
 		case o.Closes(hold):
 			c.refused = true
-		case d.Place == relay.PlaceKept:
+		case d.Place == storage.PlaceKept:
 			c.advanced = true
 		}
 		if !o.Kept && p.messages[d.Seq].key != "" {

@@ -46,7 +46,7 @@ type Row struct {
 	LastRun time.Time
 }
 
-// Table is the result of relay.Store's Schedules. It is safe for concurrent use.
+// Table is the result of storage.Store's Schedules. It is safe for concurrent use.
 //
 // Each change is one durable transaction, which a frozen client does not keep open. The caller sorts the topics, so that two
 // changes cannot deadlock.

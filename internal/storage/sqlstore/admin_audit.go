@@ -11,9 +11,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/auditroutes"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -149,7 +149,7 @@ func (a *Admin) History(ctx context.Context, at admin.Place, id uuid.UUID) (h ad
 	err = a.read(ctx, func(tx *transaction) error {
 		var errs [3]error
 		h.Attempts, errs[0] = readAttempts(ctx, tx, at)
-		h.Receipts, errs[1] = collect(ctx, tx, scanReceipt, receiptsSQL, at.Shard, at.Seq, at.Seq%relay.ReceiptSlots, id[:])
+		h.Receipts, errs[1] = collect(ctx, tx, scanReceipt, receiptsSQL, at.Shard, at.Seq, at.Seq%storage.ReceiptSlots, id[:])
 		h.Actions, errs[2] = collect(ctx, tx, scanEntry, actionsSQL, at.Shard, at.Seq)
 		return errors.Join(errs[:]...)
 	})

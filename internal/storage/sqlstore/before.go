@@ -3,8 +3,9 @@ package sqlstore
 import (
 	"context"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 const (
@@ -14,9 +15,9 @@ const (
 )
 
 // Before returns the routes that have read messages with these topics. A new route would read those
-// messages again. It returns nothing if the route has begun. It implements relay.Store.
-func (s *Store) Before(ctx context.Context, route string, topics []string) (all []relay.Predecessor, err error) {
-	match, err := relay.Matcher(topics)
+// messages again. It returns nothing if the route has begun. It implements storage.Store.
+func (s *Store) Before(ctx context.Context, route string, patterns []string) (all []storage.Predecessor, err error) {
+	match, err := topics.Matcher(patterns)
 	if err != nil {
 		return nil, err
 	}
@@ -39,18 +40,18 @@ func (s *Store) Before(ctx context.Context, route string, topics []string) (all 
 			if err != nil {
 				return err
 			}
-			p.takes, err = relay.Matcher(theirs)
+			p.takes, err = topics.Matcher(theirs)
 			ranges = append(ranges, p)
 			return err
 		})
 	}
 	counted := map[[3]int64]map[string]int64{} // routes that have read the same numbers share one scan
 	for i := 0; i < len(ranges) && err == nil; i++ {
-		p, read := ranges[i], relay.Predecessor{Route: ranges[i].route}
+		p, read := ranges[i], storage.Predecessor{Route: ranges[i].route}
 		numbers := [3]int64{int64(p.shard), p.started, p.until}
 		if counted[numbers] == nil {
 			counted[numbers] = map[string]int64{}
-			err = sqltx.EachRow(ctx, s.reads, logSQL(countTopicsSQL, p.shard), []any{p.started, p.until, relay.MostBefore}, func(scan func(...any) error) error {
+			err = sqltx.EachRow(ctx, s.reads, logSQL(countTopicsSQL, p.shard), []any{p.started, p.until, storage.MostBefore}, func(scan func(...any) error) error {
 				var topic string
 				var n int64
 				err := scan(&topic, &n)

@@ -4,9 +4,8 @@ import (
 	"context"
 	"strings"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -49,12 +48,12 @@ const (
 // markedRow is a parked row that has the marker of a handover.
 type markedRow struct {
 	seq    int64
-	state  outbox.State
+	state  stored.State
 	closes bool
 	leased bool
 }
 
-// RenewCalls implements relay.Lease.
+// RenewCalls implements storage.Lease.
 func (l *lease) RenewCalls(ctx context.Context, marker string, seqs []int64) (held []int64, err error) {
 	var rows []markedRow
 	err = l.changeCalls(ctx, marker, seqs, func(ctx context.Context, tx *transaction, route string, _ bool) error {
@@ -68,14 +67,14 @@ func (l *lease) RenewCalls(ctx context.Context, marker string, seqs []int64) (he
 		return nil, l.store.dialect.errorf("renew the leases of running calls in shard %d of route %q: %w", l.claim.Shard, l.claim.Route, err)
 	}
 	for _, row := range rows {
-		if row.state == outbox.StateBlocked || (row.state == outbox.StatePending && row.leased) {
+		if row.state == stored.StateBlocked || (row.state == stored.StatePending && row.leased) {
 			held = append(held, row.seq)
 		}
 	}
 	return held, nil
 }
 
-// ServerChanged implements relay.Lease.
+// ServerChanged implements storage.Lease.
 func (l *lease) ServerChanged(ctx context.Context) (bool, error) {
 	origin, err := l.store.engine.Origin(ctx)
 	return err == nil && origin != l.origin, err
@@ -85,10 +84,10 @@ func scanMarkedRow(scan func(...any) error, row *markedRow) error {
 	return scan(&row.seq, &row.state, &row.closes, &row.leased)
 }
 
-// EndCalls implements relay.Lease.
-func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []relay.Outcome) error {
+// EndCalls implements storage.Lease.
+func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []storage.Outcome) error {
 	var seqs []int64
-	bySeq := map[int64]*relay.Outcome{}
+	bySeq := map[int64]*storage.Outcome{}
 	for i := range outcomes {
 		seqs = append(seqs, outcomes[i].Delivery.Seq)
 		bySeq[seqs[i]] = &outcomes[i]
@@ -113,18 +112,18 @@ func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []relay.Ou
 }
 
 // endCall records one outcome. exec queues a statement for the row, with its parameters from ?4 on.
-func (l *lease) endCall(row markedRow, o *relay.Outcome, hold bool, exec func(statement string, more ...any)) {
+func (l *lease) endCall(row markedRow, o *storage.Outcome, hold bool, exec func(statement string, more ...any)) {
 	text := strings.ToValidUTF8(o.Error, "\uFFFD")
 	switch {
-	case o.State == outbox.StateSent:
+	case o.State == stored.StateSent:
 		exec(callSucceededSQL)
-	case row.state == outbox.StateBlocked:
+	case row.state == stored.StateBlocked:
 		exec(followerEndedSQL, text)
 	case !row.leased:
-	case row.state == outbox.StatePending:
+	case row.state == stored.StatePending:
 		exec(parkAgainSQL, o.State, o.RetryAfter.Microseconds(), o.Attempts, text, row.closes, o.Class)
 		exec(l.queries.fillCopy)
-		if o.State == outbox.StateFailed && row.closes && !o.Closes(hold) {
+		if o.State == stored.StateFailed && row.closes && !o.Closes(hold) {
 			exec(callFailedSQL)
 		}
 	case o.Error != stored.CallCutOff:

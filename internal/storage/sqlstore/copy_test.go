@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 func TestAnUntriedMessageIsCopiedOnlyIfItExpires(t *testing.T) {
@@ -20,21 +20,21 @@ func TestAnUntriedMessageIsCopiedOnlyIfItExpires(t *testing.T) {
 		_, err := s.DB().Exec(`INSERT INTO postrider_log_0 (id, topic, key, type, content_type, headers, payload, expires)
 			VALUES (randomblob(16), 'orders', 'k', '', '', '{}', x'78', ?)`, expires)
 		must(err)
-		lease, err := s.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
+		lease, err := s.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
 		must(err)
-		park := func(state outbox.State, want int) {
+		park := func(state stored.State, want int) {
 			t.Helper()
 			got, err := lease.Receive(t.Context(), 1)
 			must(err)
-			must(lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: state, RetryAfter: time.Millisecond}}))
+			must(lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: state, RetryAfter: time.Millisecond}}))
 			var n int
 			must(s.DB().QueryRow(`SELECT count(payload) FROM postrider_parked`).Scan(&n))
 			if payload := string(got[0].Message.Payload); n != want || payload != "x" {
 				t.Errorf("%s with expiry %v: %d copies of %q, want %d", state, expires, n, payload, want)
 			}
 		}
-		park(outbox.StatePending, copies)
-		park(outbox.StatePending, copies)
-		park(outbox.StateFailed, 1)
+		park(stored.StatePending, copies)
+		park(stored.StatePending, copies)
+		park(stored.StateFailed, 1)
 	}
 }

@@ -13,9 +13,10 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/erasure"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 const (
@@ -76,7 +77,7 @@ type eraser struct {
 }
 
 func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p erasure.Page, err error) {
-	takes, err := relay.Matcher(s.Patterns())
+	takes, err := topics.Matcher(s.Patterns())
 	if err == nil {
 		err = e.database.Number(ctx)
 	}
@@ -273,7 +274,7 @@ func (e eraser) Finish(ctx context.Context, key string, entry *admin.Entry) erro
 func (eraser) Adopted(context.Context) ([]string, error) { return nil, nil }
 
 // hideErased hides a report's errors from before the last erasure, because they may quote a message.
-func hideErased(ctx context.Context, tx *transaction, owner string, r *relay.Report) error {
+func hideErased(ctx context.Context, tx *transaction, owner string, r *storage.Report) error {
 	if len(r.Troubles) == 0 {
 		return nil
 	}

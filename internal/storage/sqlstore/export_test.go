@@ -5,11 +5,11 @@ import (
 	"database/sql"
 	"sync/atomic"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // CommitSettle does what Settle does up to its commit, and not what comes after it.
-func CommitSettle(ctx context.Context, of relay.Lease, outcomes []relay.Outcome) error {
+func CommitSettle(ctx context.Context, of storage.Lease, outcomes []storage.Outcome) error {
 	l := of.(*lease)
 	l.announceSettle(outcomes)
 	at := l.lastState
@@ -20,10 +20,10 @@ func CommitSettle(ctx context.Context, of relay.Lease, outcomes []relay.Outcome)
 }
 
 // Page is how many rows of the log the lease reads next for so many messages.
-func Page(of relay.Lease, most int) int { return of.(*lease).stride.Page(most, pageSize) }
+func Page(of storage.Lease, most int) int { return of.(*lease).stride.Page(most, pageSize) }
 
 // CountQuestions counts how often the leases of one store ask for commits, or send a query.
-func CountQuestions(of relay.Lease) *atomic.Int64 {
+func CountQuestions(of storage.Lease) *atomic.Int64 {
 	s := of.(*lease).store
 	e := &countingEngine{Engine: s.engine}
 	s.engine = e

@@ -6,12 +6,11 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/handback"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -29,8 +28,8 @@ const (
 	handBackSQL = `UPDATE postrider_cursor SET pos = ?3, unsettled = ?4, covered_to = ?5, expires = {now} + ?6 WHERE route = ?1 AND shard = ?2`
 )
 
-// HandBack implements relay.Lease. Any origin will do, because it compares the messages' ids.
-func (l *lease) HandBack(ctx context.Context, outcomes []relay.Outcome) error {
+// HandBack implements storage.Lease. Any origin will do, because it compares the messages' ids.
+func (l *lease) HandBack(ctx context.Context, outcomes []storage.Outcome) error {
 	err := l.store.write(ctx, AnyOrigin, false, func(ctx context.Context, tx *transaction) error {
 		saved, err := l.lockProgress(ctx, tx)
 		if err != nil {
@@ -53,7 +52,7 @@ func (l *lease) lockProgress(ctx context.Context, tx *transaction) (saved covera
 	var unsettled string
 	err = tx.QueryRowContext(ctx, lockLastGrantedSQL, l.claim.Route, l.claim.Shard, l.claim.Owner, l.token).Scan(&saved.Pos, &unsettled)
 	if errors.Is(err, sql.ErrNoRows) {
-		return saved, relay.ErrFenced
+		return saved, storage.ErrFenced
 	}
 	if err == nil {
 		saved.Unsettled, err = decodeNumbers(unsettled)
@@ -83,7 +82,7 @@ func (l *lease) recordPlan(ctx context.Context, tx *transaction, plan handback.P
 	for _, o := range slices.Concat(plan.Erased, plan.Outcomes) {
 		if o.Delivery.Parked {
 			l.recordOutcome(ctx, each, &o, inParked)
-		} else if o.State != outbox.StateSent {
+		} else if o.State != stored.StateSent {
 			l.recordOutcome(ctx, each, &o, inLog)
 		}
 	}

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
 )
 
 // lease is one relay's hold on one shard of one route.
@@ -24,7 +24,7 @@ type lease struct {
 	store      *Store
 	origin     int64  // see Engine.Origin
 	reads      reader // its queries fail on another origin
-	claim      relay.Claim
+	claim      storage.Claim
 	takesTopic func(topic string) bool
 	token      int64
 	closedKeys map[string]int // by key, how many parked messages keep it closed
@@ -92,10 +92,10 @@ const (
 // mostAcquiring is how many leases are taken at a time. More would delay the renewals of the others.
 const mostAcquiring = 64
 
-// Acquire takes the lease on one shard of one route. The error wraps relay.ErrHeld if another owner
-// has it. A *relay.ShardError says what somebody has to mend first, or what Acquire has repaired.
-// Acquire implements relay.Store.
-func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+// Acquire takes the lease on one shard of one route. The error wraps storage.ErrHeld if another owner
+// has it. A *storage.ShardError says what somebody has to mend first, or what Acquire has repaired.
+// Acquire implements storage.Store.
+func (s *Store) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	if _, err := claim.Validate(s.shards); err != nil {
 		return nil, s.dialect.errorf("acquire: %w", err)
 	}
@@ -122,12 +122,12 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	if c, err := readCursor(ctx, s.reads, readCursorSQL, claim); err != nil {
 		return nil, s.dialect.errorf("acquire: %w", err)
 	} else if c.tooLong && c.owner != claim.Owner {
-		return nil, &relay.ShardError{Err: s.dialect.errorf("acquire: %q has the lease of shard %d of route %q for longer than any relay requests; if no relay uses it, run: UPDATE postrider_cursor SET expires = 0 WHERE route = '%s' AND shard = %d",
+		return nil, &storage.ShardError{Err: s.dialect.errorf("acquire: %q has the lease of shard %d of route %q for longer than any relay requests; if no relay uses it, run: UPDATE postrider_cursor SET expires = 0 WHERE route = '%s' AND shard = %d",
 			c.owner, claim.Shard, claim.Route, strings.ReplaceAll(claim.Route, "'", "''"), claim.Shard)}
 	} else if c.held && c.owner != claim.Owner {
 		s.keepLastState(&claim, nil)
-		return nil, s.dialect.errorf("acquire: relay %q has the lease: %w", c.owner, relay.ErrHeld)
-	} else if !c.exists && claim.Start == relay.StartNow {
+		return nil, s.dialect.errorf("acquire: relay %q has the lease: %w", c.owner, storage.ErrHeld)
+	} else if !c.exists && claim.Start == storage.StartNow {
 		if err := s.engine.Number(ctx); err != nil {
 			return nil, s.dialect.errorf("acquire: %w", err)
 		}
@@ -168,7 +168,7 @@ type cursor struct {
 	topics    string // of the last lease
 }
 
-func readCursor(ctx context.Context, q querier, query string, claim relay.Claim) (cursor, error) {
+func readCursor(ctx context.Context, q querier, query string, claim storage.Claim) (cursor, error) {
 	c := cursor{exists: true}
 	err := q.QueryRowContext(ctx, query, claim.Route, claim.Shard, claim.TTL.Microseconds()).Scan(&c.token, &c.owner, &c.held, &c.tooLong, &c.pos, &c.unsettled, &c.topics)
 	if errors.Is(err, sql.ErrNoRows) {
@@ -196,7 +196,7 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 		return err
 	}
 	if c.held && c.owner != l.claim.Owner {
-		return fmt.Errorf("relay %q has the lease: %w", c.owner, relay.ErrHeld)
+		return fmt.Errorf("relay %q has the lease: %w", c.owner, storage.ErrHeld)
 	}
 	var last int64
 	if err := tx.QueryRowContext(ctx, logSQL(lastNumberSQL, l.claim.Shard)).Scan(&last); err != nil {
@@ -254,10 +254,10 @@ func leaseMicros(ttl time.Duration) int64 { return ttl.Microseconds() + 1000 }
 func (l *lease) ClosedKeys() map[string]int { return l.closedKeys }
 
 // Deaths returns how many leases in a row before this one ended in a crash. It implements
-// relay.Lease.
+// storage.Lease.
 func (l *lease) Deaths() int { return l.deaths }
 
-// Survived makes the next Settle reset the count of crashes to 0. It implements relay.Lease.
+// Survived makes the next Settle reset the count of crashes to 0. It implements storage.Lease.
 func (l *lease) Survived() { l.survived = true }
 
 // Deadline returns when the lease ends, by this process's clock.
@@ -316,10 +316,10 @@ func decodeNumbers(text string) (numset.Set, error) {
 	return s, nil
 }
 
-// Recycle implements relay.Lease. The lease reuses no memory.
-func (*lease) Recycle([]relay.Delivery) {}
+// Recycle implements storage.Lease. The lease reuses no memory.
+func (*lease) Recycle([]storage.Delivery) {}
 
-// LimitParked implements relay.Lease.
+// LimitParked implements storage.Lease.
 func (l *lease) LimitParked(messages, calls int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,10 +6,11 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 const (
@@ -27,10 +28,10 @@ func (l *lease) chooseTopics(ctx context.Context, tx *transaction, isNew bool) (
 	c.To, c.New = l.claim.To, isNew
 	changed, err := c.Acquire(l.claim.Request, l.claim.Topics)
 	if err == nil {
-		l.takesTopic, err = relay.Matcher(c.Topics)
+		l.takesTopic, err = topics.Matcher(c.Topics)
 	}
 	if err != nil {
-		return nil, &relay.ShardError{Err: err}
+		return nil, &storage.ShardError{Err: err}
 	}
 	if _, err := c.InheritDiscards(ctx, l.claim.Request, &coverage.Discards{Writer: tx.coverage()}); err != nil {
 		return nil, err
@@ -120,17 +121,17 @@ type passed struct {
 }
 
 // Passed counts the messages that the route had passed when this lease changed its topics. It may
-// run at the same time as every other method. It implements relay.Lease.
-func (l *lease) Passed(ctx context.Context) (relay.Passed, error) {
+// run at the same time as every other method. It implements storage.Lease.
+func (l *lease) Passed(ctx context.Context) (storage.Passed, error) {
 	at := &l.passed
 	if at.topics == "" {
-		return relay.Passed{}, nil
+		return storage.Passed{}, nil
 	}
 	topics, err := decodeTopics(at.topics)
-	passed := relay.Passed{Topics: topics, Messages: map[string]int64{}}
+	passed := storage.Passed{Topics: topics, Messages: map[string]int64{}}
 	looked := 0
 	if err == nil {
-		err = sqltx.EachRow(ctx, l.reads, logSQL(readTopicsSQL, l.claim.Shard), []any{at.started, at.pos, relay.MostBefore}, func(scan func(...any) error) error {
+		err = sqltx.EachRow(ctx, l.reads, logSQL(readTopicsSQL, l.claim.Shard), []any{at.started, at.pos, storage.MostBefore}, func(scan func(...any) error) error {
 			var seq int64
 			var topic string
 			if err := scan(&seq, &topic); err != nil {
@@ -144,8 +145,8 @@ func (l *lease) Passed(ctx context.Context) (relay.Passed, error) {
 		})
 	}
 	if err != nil {
-		return relay.Passed{}, l.store.dialect.errorf("count the messages that route %q skipped in shard %d: %w", l.claim.Route, l.claim.Shard, err)
+		return storage.Passed{}, l.store.dialect.errorf("count the messages that route %q skipped in shard %d: %w", l.claim.Route, l.claim.Shard, err)
 	}
-	passed.More = looked == relay.MostBefore
+	passed.More = looked == storage.MostBefore
 	return passed, nil
 }

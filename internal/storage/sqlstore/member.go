@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -32,11 +32,11 @@ const (
 // Look puts the relay on the roster, or keeps it there, and returns the roster. It writes only if
 // the relay's row is gone or wrong, or if a third of ttl has passed since the last write. The error
 // wraps ErrNewer if a later version has migrated the tables and this version cannot use them. Such
-// a relay must not count, because it cannot take a shard. Look implements relay.Store.
-func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+// a relay must not count, because it cannot take a shard. Look implements storage.Store.
+func (s *Store) Look(ctx context.Context, self storage.Member, ttl time.Duration) (storage.Roster, error) {
 	routes, err := json.Marshal(self.Routes)
 	if err != nil {
-		return relay.Roster{}, s.dialect.errorf("encode the names of routes: %w", err)
+		return storage.Roster{}, s.dialect.errorf("encode the names of routes: %w", err)
 	}
 	roster, known, fresh, err := s.roster(ctx, self, string(routes), ttl)
 	if err != nil || !fresh { // a migration that shuts this version out empties the roster
@@ -44,7 +44,7 @@ func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) 
 		err = cmp.Or(unusable, err)
 	}
 	if err != nil {
-		return relay.Roster{}, s.dialect.errorf("read the running relays: %w", err)
+		return storage.Roster{}, s.dialect.errorf("read the running relays: %w", err)
 	}
 	if !known {
 		roster.Members = append(roster.Members, self) // it joins after all others
@@ -60,21 +60,21 @@ func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) 
 		_, err = s.writes.exec(ctx, `DELETE`+oldMembersSQL)
 	}
 	if err != nil {
-		return relay.Roster{}, s.dialect.errorf("register this relay: %w", err)
+		return storage.Roster{}, s.dialect.errorf("register this relay: %w", err)
 	}
 	// A later version may have migrated the tables, and emptied the roster, since the first check.
 	if _, err := s.engine.CheckTables(ctx, s.reads.db); err != nil {
 		if s.engine.TooNew(err) {
 			err = errors.Join(err, s.Leave(ctx, self.Owner))
 		}
-		return relay.Roster{}, s.dialect.errorf("read the running relays again: %w", err)
+		return storage.Roster{}, s.dialect.errorf("read the running relays again: %w", err)
 	}
 	return roster, nil
 }
 
 // roster reads which relays are at work. known is true if the relay itself is among them. fresh is
 // true if its row can stay as it is.
-func (s *Store) roster(ctx context.Context, self relay.Member, routes string, ttl time.Duration) (roster relay.Roster, known, fresh bool, err error) {
+func (s *Store) roster(ctx context.Context, self storage.Member, routes string, ttl time.Duration) (roster storage.Roster, known, fresh bool, err error) {
 	rows, err := s.reads.QueryContext(ctx, rosterSQL, ttl.Microseconds())
 	if err != nil {
 		return roster, false, false, err
@@ -91,7 +91,7 @@ func (s *Store) roster(ctx context.Context, self relay.Member, routes string, tt
 			roster.Paused = append(roster.Paused, name)
 			continue
 		}
-		m := relay.Member{Owner: name}
+		m := storage.Member{Owner: name}
 		if name == self.Owner {
 			m, known, fresh = self, true, young && serves == routes
 		} else if json.Unmarshal([]byte(serves), &m.Routes) != nil {
@@ -102,7 +102,7 @@ func (s *Store) roster(ctx context.Context, self relay.Member, routes string, tt
 	return roster, known, fresh, rows.Err()
 }
 
-// Leave takes the relay off the roster. It implements relay.Store.
+// Leave takes the relay off the roster. It implements storage.Store.
 func (s *Store) Leave(ctx context.Context, owner string) error {
 	if _, err := s.writes.exec(ctx, leaveSQL, owner); err != nil {
 		return s.dialect.errorf("deregister this relay: %w", err)
@@ -149,8 +149,8 @@ const (
 	reportsSQL = `SELECT owner, reported, report FROM postrider_member WHERE expires > {now} AND report IS NOT NULL AND reported IS NOT NULL ORDER BY owner`
 )
 
-// Report stores what troubles a relay. It implements relay.Store.
-func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error {
+// Report stores what troubles a relay. It implements storage.Store.
+func (s *Store) Report(ctx context.Context, owner string, r storage.Report) error {
 	err := s.writes.inTx(ctx, func(tx *transaction) error {
 		if err := hideErased(ctx, tx, owner, &r); err != nil {
 			return err

@@ -9,11 +9,11 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -194,13 +194,13 @@ const (
 	isRevokedSQL    = `SELECT EXISTS (` + revokedUntilSQL + ` AND owner = ?3 AND token > ?4)`
 )
 
-// whyFenced returns relay.ErrFenced, together with contract.ErrRevoked if that is the reason.
+// whyFenced returns storage.ErrFenced, together with contract.ErrRevoked if that is the reason.
 func (l *lease) whyFenced(ctx context.Context, q querier) error {
 	var revoked bool
 	if err := q.QueryRowContext(ctx, isRevokedSQL, l.claim.Route, l.claim.Shard, l.claim.Owner, l.token).Scan(&revoked); err != nil || !revoked {
-		return relay.ErrFenced
+		return storage.ErrFenced
 	}
-	return fmt.Errorf("%w: %w", relay.ErrFenced, contract.ErrRevoked)
+	return fmt.Errorf("%w: %w", storage.ErrFenced, contract.ErrRevoked)
 }
 
 // RevokedUntil lets package admin wait for the relays after a discard. It is not for other programs.

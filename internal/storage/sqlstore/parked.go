@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
 )
 
 // A key is closed while a parked message stands in its way. That is one that is retrying or
@@ -66,7 +66,7 @@ func orderKeys(ctx context.Context, each *batch, route string, shard int, keys [
 
 // loadClosedKeys orders all keys again, because the route's rule for failed messages may have
 // changed. It returns how many messages stand in the way of each key.
-func loadClosedKeys(ctx context.Context, tx *transaction, claim *relay.Claim) (closed map[string]int, err error) {
+func loadClosedKeys(ctx context.Context, tx *transaction, claim *storage.Claim) (closed map[string]int, err error) {
 	if !claim.Hold {
 		if _, err := tx.ExecContext(ctx, openFailedKeysSQL, claim.Route, claim.Shard); err != nil {
 			return nil, fmt.Errorf("unblock the keys of failed messages: %w", err)
@@ -104,7 +104,7 @@ const (
 )
 
 // Recall makes the messages with these numbers due at once, if they are parked as pending. The
-// error wraps relay.ErrFenced if another relay has taken over. Recall implements relay.Lease.
+// error wraps storage.ErrFenced if another relay has taken over. Recall implements storage.Lease.
 func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	err := l.write(ctx, func(ctx context.Context, tx *transaction) error {
 		result, err := tx.ExecContext(ctx, lockLeaseSQL, l.claim.Route, l.claim.Shard, l.token)

@@ -184,10 +184,10 @@ func (l *lease) dueArrivals(ctx context.Context, band inflight.Band, max int) ([
 const listParkedSQL = `SELECT seq, arrival, key, closes, substr(error, 1, 400) FROM postrider_parked {index by_state}
 	WHERE route = ? AND state = ? AND shard = ? AND seq > ? ORDER BY seq LIMIT ?`
 
-// HadParked implements relay.Lease. The lease does not know.
+// HadParked implements storage.Lease. The lease does not know.
 func (l *lease) HadParked() bool { return true }
 
-// ListParked implements relay.Lease.
+// ListParked implements storage.Lease.
 func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
 	var list []contract.ParkedRow
 	args := []any{l.claim.Route, state, l.claim.Shard, after, limit}

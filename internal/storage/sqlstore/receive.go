@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 
 // collected is the result of collect.
 type collected struct {
-	deliveries []relay.Delivery
+	deliveries []storage.Delivery
 	// collectAgain is true if collect found only messages of other topics, or if a settle came
 	// between.
 	collectAgain bool
@@ -36,7 +36,7 @@ type collected struct {
 
 // Receive hands out up to max messages, from the parked ones and from the message table. It waits
 // until there is one.
-func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
+func (l *lease) Receive(ctx context.Context, max int) ([]storage.Delivery, error) {
 	if max <= 0 {
 		return nil, l.store.dialect.errorf("cannot receive %d messages: ask for one or more", max)
 	}
@@ -160,7 +160,7 @@ func (l *lease) collectLog(ctx context.Context, limit int) (collected, error) {
 		if rows, err = l.readMessages(ctx, rows, l.queries.readRange, r.First, r.Last, limit-len(rows)); err != nil {
 			return collected{}, err
 		}
-		if len(rows) == limit || bytesOf(rows) >= relay.PageBytes {
+		if len(rows) == limit || bytesOf(rows) >= storage.PageBytes {
 			last = rows[len(rows)-1].Seq
 			break
 		}
@@ -210,12 +210,12 @@ func (l *lease) takeBacklog(rows []row, last int64) []row {
 }
 
 // pageFull reports whether the deliveries have as many bytes as a page may.
-func pageFull(ds []relay.Delivery) bool {
+func pageFull(ds []storage.Delivery) bool {
 	bytes := 0
 	for i := range ds {
 		bytes += len(ds[i].Message.Payload)
 	}
-	return bytes >= relay.PageBytes
+	return bytes >= storage.PageBytes
 }
 
 func bytesOf(rows []row) (bytes int) {
@@ -236,7 +236,7 @@ func (l *lease) readMessages(ctx context.Context, all []row, query string, args 
 	defer rows.Close()
 	var now int64
 	parked := query == l.queries.readParked
-	for bytes := bytesOf(all); bytes < relay.PageBytes && rows.Next(); {
+	for bytes := bytesOf(all); bytes < storage.PageBytes && rows.Next(); {
 		r, err := scanRow(rows, parked, &now)
 		if err != nil {
 			return nil, fmt.Errorf("read messages: %w", err)
@@ -251,15 +251,15 @@ func (l *lease) readMessages(ctx context.Context, all []row, query string, args 
 		return nil, fmt.Errorf("read messages: %w", err)
 	}
 	if l.reads.mysql && len(all) > 0 { // a server also sends the rows that nobody reads
-		l.pageRows = min(relay.PageBytes/max(bytesOf(all)/len(all), 1)+1, pageSize)
+		l.pageRows = min(storage.PageBytes/max(bytesOf(all)/len(all), 1)+1, pageSize)
 	}
 	return all, nil
 }
 
 const reloadSQL = `SELECT ` + messageColumns + ` FROM {log} {index PRIMARY} WHERE seq {in ?1} ORDER BY seq`
 
-// Reload implements relay.Lease.
-func (l *lease) Reload(ctx context.Context, seqs []int64) ([]relay.Delivery, error) {
+// Reload implements storage.Lease.
+func (l *lease) Reload(ctx context.Context, seqs []int64) ([]storage.Delivery, error) {
 	rows, err := l.reads.QueryContext(ctx, logSQL(reloadSQL, l.claim.Shard), numbers(seqs))
 	if err != nil {
 		return nil, l.receiveError(ctx, err)
@@ -285,7 +285,7 @@ func (l *lease) scanReloaded(rows *sql.Rows) (all []row, err error) {
 	return all, rows.Err()
 }
 
-// Finish implements relay.Lease.
+// Finish implements storage.Lease.
 func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
 	var due sql.NullInt64
 	var now int64

@@ -6,9 +6,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
 )
 
 // In doubt, repeat. After somebody has reset a message table, new messages get numbers that count as
@@ -70,7 +70,7 @@ func (l *lease) checkNumbers(ctx context.Context, seen LogVersion) error {
 			return err
 		}
 		if n == 0 {
-			return relay.ErrFenced
+			return storage.ErrFenced
 		}
 		return l.repairNumbers(ctx, tx, last, pos)
 	})
@@ -114,7 +114,7 @@ func (l *lease) repairNumbers(ctx context.Context, tx *transaction, last, pos in
 	if err != nil {
 		return fmt.Errorf("set the sequence: %w", err)
 	}
-	l.repaired = &relay.ShardError{Err: fmt.Errorf("%s: the relay has repaired this, and all routes read %d messages again (some of them may arrive twice)",
+	l.repaired = &storage.ShardError{Err: fmt.Errorf("%s: the relay has repaired this, and all routes read %d messages again (some of them may arrive twice)",
 		storefindings.TableResetText(l.claim.Route, shard, last, pos), count)}
 	return nil
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/sweep"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -47,8 +47,8 @@ type cleanedShard struct {
 }
 
 // Clean deletes messages that are older than the retention: one page of each shard's message table,
-// and one page of parked messages. It implements relay.Store.
-func (s *Store) Clean(ctx context.Context, keep relay.Retention) (total relay.Cleaned, err error) {
+// and one page of parked messages. It implements storage.Store.
+func (s *Store) Clean(ctx context.Context, keep storage.Retention) (total storage.Cleaned, err error) {
 	s.cleaning.Lock()
 	defer s.cleaning.Unlock()
 	origin, err := s.engine.Origin(ctx)
@@ -67,7 +67,7 @@ func (s *Store) Clean(ctx context.Context, keep relay.Retention) (total relay.Cl
 
 // cleanLog deletes one page of a shard's message table. It takes the lock for writing only if there
 // is something to delete.
-func (s *Store) cleanLog(ctx context.Context, shard int, keep relay.Retention) (deleted int64, more bool, err error) {
+func (s *Store) cleanLog(ctx context.Context, shard int, keep storage.Retention) (deleted int64, more bool, err error) {
 	c := &s.cleaner.shards[shard]
 	in := c.log.Next(c.progress)
 	page, err := readCleanPage(ctx, s.reads, shard, in, keep)
@@ -115,7 +115,7 @@ type cleanRow struct {
 }
 
 // readCleanPage follows a message's way: open, parked, marked as late. So it misses none that moves on.
-func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, keep relay.Retention) (p logPage, err error) {
+func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, keep storage.Retention) (p logPage, err error) {
 	s, err := readRoutes(ctx, q, shard)
 	if s == nil {
 		return p, err
@@ -194,7 +194,7 @@ const (
 // message table stays, because it would count as sent without its row. A message also stays if the
 // relay does not know its change yet, or if it keeps its key closed, or if it has failed only
 // because the route lost its topic.
-func (s *Store) cleanParked(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error) {
+func (s *Store) cleanParked(ctx context.Context, keep storage.Retention) (deleted int64, more bool, err error) {
 	c := &s.cleaner
 	line, after, ok, err := c.parked.Next(func() ([]sweep.Line, error) { return s.parkedLines(ctx, keep) })
 	if err != nil || !ok {
@@ -222,8 +222,8 @@ func (s *Store) cleanParked(ctx context.Context, keep relay.Retention) (deleted 
 	return deleted, c.parked.Step(last, rows == cleanPage), nil
 }
 
-func (s *Store) parkedLines(ctx context.Context, keep relay.Retention) ([]sweep.Line, error) {
-	return sweep.Lines(keep, func(state outbox.State) ([]sweep.Line, error) {
+func (s *Store) parkedLines(ctx context.Context, keep storage.Retention) ([]sweep.Line, error) {
+	return sweep.Lines(keep, func(state stored.State) ([]sweep.Line, error) {
 		scanLine := func(scan func(...any) error, line *sweep.Line) error {
 			line.State = state
 			return scan(&line.Route, &line.Shard)

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqlstore"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // A parked message that was handed out is given back as blocked, and is due again at
@@ -18,7 +18,7 @@ func TestWhatASettleGivesBackIsNotOvertaken(t *testing.T) {
 	for name, kept := range map[string]bool{"given back": false, "kept": true} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t)
-			lease, err := s.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "test", TTL: time.Minute, Topics: []string{"**"}})
+			lease, err := s.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "test", TTL: time.Minute, Topics: []string{"**"}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -26,7 +26,7 @@ func TestWhatASettleGivesBackIsNotOvertaken(t *testing.T) {
 				SELECT randomblob(16), 'orders', 'k', value, '', '{}', x'' FROM json_each('["1","2","3"]')`); err != nil {
 				t.Fatal(err)
 			}
-			receive := func(n int, first string) []relay.Delivery {
+			receive := func(n int, first string) []storage.Delivery {
 				t.Helper()
 				got, err := lease.Receive(t.Context(), n)
 				if err != nil || len(got) != n || got[0].Message.Type != first {
@@ -35,22 +35,22 @@ func TestWhatASettleGivesBackIsNotOvertaken(t *testing.T) {
 				return got
 			}
 			all := receive(3, "1")
-			settle := func(outcomes ...relay.Outcome) {
+			settle := func(outcomes ...storage.Outcome) {
 				t.Helper()
 				if err := lease.Settle(t.Context(), outcomes); err != nil {
 					t.Fatal(err)
 				}
 			}
-			settle(relay.Outcome{Delivery: all[0], State: outbox.StateRetrying, Attempts: 1},
-				relay.Outcome{Delivery: all[1], State: outbox.StateBlocked},
-				relay.Outcome{Delivery: all[2], State: outbox.StateBlocked})
-			settle(relay.Outcome{Delivery: receive(1, "1")[0], State: outbox.StateSent, Attempts: 2})
+			settle(storage.Outcome{Delivery: all[0], State: stored.StateRetrying, Attempts: 1},
+				storage.Outcome{Delivery: all[1], State: stored.StateBlocked},
+				storage.Outcome{Delivery: all[2], State: stored.StateBlocked})
+			settle(storage.Outcome{Delivery: receive(1, "1")[0], State: stored.StateSent, Attempts: 2})
 			got := receive(1, "2")
-			outcome := relay.Outcome{Delivery: got[0], State: outbox.StateBlocked}
+			outcome := storage.Outcome{Delivery: got[0], State: stored.StateBlocked}
 			if kept {
-				outcome = relay.Outcome{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1, Kept: true}
+				outcome = storage.Outcome{Delivery: got[0], State: stored.StateRetrying, Attempts: 1, Kept: true}
 			}
-			if err := sqlstore.CommitSettle(t.Context(), lease, []relay.Outcome{outcome}); err != nil {
+			if err := sqlstore.CommitSettle(t.Context(), lease, []storage.Outcome{outcome}); err != nil {
 				t.Fatal(err)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)

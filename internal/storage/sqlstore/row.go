@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/headers"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // A row that cannot become a message must not stop its shard. The message fails with the reason,
@@ -24,18 +24,18 @@ var errGoneFromLog = errors.New("the message was deleted from the message table 
 
 // row is a delivery, or the reason why the row cannot become one.
 type row struct {
-	relay.Delivery
+	storage.Delivery
 	unreadable error
 	dueSince   int64 // for a parked message: since when it has been due in its present state
 }
 
 // readable returns the rows as deliveries. A row that cannot become a message is a failed one.
-func readable(rows []row) []relay.Delivery {
-	ds := make([]relay.Delivery, len(rows))
+func readable(rows []row) []storage.Delivery {
+	ds := make([]storage.Delivery, len(rows))
 	for i := range rows {
 		d := rows[i].Delivery
 		if err := rows[i].unreadable; err != nil {
-			d.State, d.Error = outbox.StateFailed, fmt.Sprintf("the message cannot be sent: %v", err)
+			d.State, d.Error = stored.StateFailed, fmt.Sprintf("the message cannot be sent: %v", err)
 		}
 		ds[i] = d
 	}
@@ -60,13 +60,13 @@ func checkDeliverable(m *outbox.Message) error {
 // number. Without a number, the message cannot be given up. It stores the database's time in now.
 func scanRow(rows *sql.Rows, parked bool, now *int64) (row, error) {
 	var (
-		d                            = relay.Delivery{State: outbox.StatePending, Parked: parked}
+		d                            = storage.Delivery{State: stored.StatePending, Parked: parked}
 		m                            = &d.Message
 		id                           []byte
 		topic, kind, content, header sql.NullString
 		notBefore, expires, created  sql.NullInt64
 		gone, closes                 bool
-		state                        outbox.State
+		state                        stored.State
 		dueSince                     int64
 	)
 	columns := []any{&d.Seq, &id, &topic, &m.Key, &kind, &m.Payload, &content, &header, &notBefore, &expires, &created, now}
@@ -78,25 +78,25 @@ func scanRow(rows *sql.Rows, parked bool, now *int64) (row, error) {
 	}
 	m.Topic, m.Type, m.ContentType = topic.String, kind.String, content.String
 	m.NotBefore, m.Expires, m.CreatedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(created)
-	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
+	d.Retried = state == stored.StateRetrying && d.Attempts == 0
 	switch {
 	case closes:
-		d.Place = relay.PlaceKept
-	case parked && state != outbox.StateScheduled:
-		d.Place = relay.PlaceNone
+		d.Place = storage.PlaceKept
+	case parked && state != stored.StateScheduled:
+		d.Place = storage.PlaceNone
 	}
 	switch {
 	case d.Error == stored.CallSucceeded:
-		d.State = outbox.StateSent
-	case state == outbox.StateDiscarded || state == outbox.StateFailed:
-		d.State, d.Released = state, state == outbox.StateFailed
+		d.State = stored.StateSent
+	case state == stored.StateDiscarded || state == stored.StateFailed:
+		d.State, d.Released = state, state == stored.StateFailed
 		return row{Delivery: d}, nil // it may have lost its content
 	case gone:
 		return row{d, errGoneFromLog, dueSince}, nil
 	case expires.Valid && expires.Int64 <= *now:
-		d.State = outbox.StateExpired
+		d.State = stored.StateExpired
 	case notBefore.Int64 > *now && !parked:
-		d.State = outbox.StateScheduled
+		d.State = stored.StateScheduled
 	}
 	var err error
 	if m.ID, err = uuid.FromBytes(id); err != nil {

@@ -26,7 +26,7 @@ type ordering struct {
 	numbering Numbering
 }
 
-// StoreTime implements relay.Lease.
+// StoreTime implements storage.Lease.
 func (l *lease) StoreTime() time.Time { return l.clock.Now() }
 
 func (l *lease) newQueue() *dueorder.Queue {

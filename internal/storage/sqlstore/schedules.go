@@ -26,7 +26,7 @@ const (
 	VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)`
 )
 
-// Schedules implements relay.Store.
+// Schedules implements storage.Store.
 func (s *Store) Schedules() schedules.Table { return scheduleTable{s} }
 
 // scheduleTable implements schedules.Table.

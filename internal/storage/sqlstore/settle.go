@@ -10,13 +10,12 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -72,8 +71,8 @@ const (
 var errParkedTwice = errors.New("a message was already parked, so the route's position was moved back: the relay recounts the blocked keys")
 
 // Settle records the outcomes in one transaction and extends the lease. The error wraps
-// relay.ErrFenced if another relay has taken over.
-func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+// storage.ErrFenced if another relay has taken over.
+func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	if err := checkOutcomes(outcomes); err != nil {
 		return l.store.dialect.errorf("settle: %w", err)
 	}
@@ -115,29 +114,29 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 }
 
 // involvesParked reports whether an outcome can change which parked messages the lease may hand out.
-func involvesParked(o relay.Outcome) bool { return o.Delivery.Parked || o.State != outbox.StateSent }
+func involvesParked(o storage.Outcome) bool { return o.Delivery.Parked || o.State != stored.StateSent }
 
 // announceSettle tells Receive what a settle is about to change. A message that stays in flight
 // becomes due in the database, but Receive must not hand it out again. If messages are given back,
 // Receive must not hand out those behind them.
-func (l *lease) announceSettle(outcomes []relay.Outcome) {
+func (l *lease) announceSettle(outcomes []storage.Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, o := range outcomes {
 		if o.Kept {
 			l.parked.AddUncounted(o.Delivery.Seq)
 		}
-		l.changingParked = l.changingParked || o.Kept || o.Delivery.Parked && o.State == outbox.StateBlocked
+		l.changingParked = l.changingParked || o.Kept || o.Delivery.Parked && o.State == stored.StateBlocked
 	}
 }
 
-func checkOutcomes(outcomes []relay.Outcome) error {
+func checkOutcomes(outcomes []storage.Outcome) error {
 	for _, o := range outcomes {
 		switch o.State {
-		case outbox.StateSent, outbox.StateRetrying, outbox.StateFailed, outbox.StateBlocked,
-			outbox.StateScheduled, outbox.StateExpired, outbox.StatePending:
-		case outbox.StateDiscarded:
-			if o.Delivery.State != outbox.StateDiscarded {
+		case stored.StateSent, stored.StateRetrying, stored.StateFailed, stored.StateBlocked,
+			stored.StateScheduled, stored.StateExpired, stored.StatePending:
+		case stored.StateDiscarded:
+			if o.Delivery.State != stored.StateDiscarded {
 				return fmt.Errorf("message %s: only an operator can discard it", o.Delivery.Message.ID)
 			}
 		default:
@@ -148,7 +147,7 @@ func checkOutcomes(outcomes []relay.Outcome) error {
 }
 
 // positionAfter returns the position that a settle of these outcomes saves.
-func (l *lease) positionAfter(outcomes []relay.Outcome) (pos int64, unsettled numset.Set) {
+func (l *lease) positionAfter(outcomes []storage.Outcome) (pos int64, unsettled numset.Set) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	unsettled = l.unsettled.Without(inflight.Settled(outcomes))
@@ -161,7 +160,7 @@ func (l *lease) positionAfter(outcomes []relay.Outcome) (pos int64, unsettled nu
 
 // recordOutcomes does the work of Settle in its transaction. It sets at to the state that it
 // records. twice is true if a message from the message table was parked already.
-func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []relay.Outcome, at *cursorState) (twice bool, err error) {
+func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []storage.Outcome, at *cursorState) (twice bool, err error) {
 	pos, unsettled := l.positionAfter(outcomes)
 	l.mu.Lock()
 	pages := l.parked.Promote(outcomes, l.claim.Hold)
@@ -178,7 +177,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []
 	var changes []int // the outcomes that change parked rows
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.Returned() || o.State == outbox.StateSent && !o.Delivery.Parked {
+		if o.Returned() || o.State == stored.StateSent && !o.Delivery.Parked {
 			continue
 		}
 		changes, where[i] = append(changes, i), new(inParked)
@@ -200,7 +199,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []
 }
 
 // recordOutcome records an outcome that changes a parked row. where is the result of whereIsSQL.
-func (l *lease) recordOutcome(ctx context.Context, each *batch, o *relay.Outcome, where int) {
+func (l *lease) recordOutcome(ctx context.Context, each *batch, o *storage.Outcome, where int) {
 	d, m := &o.Delivery, &o.Delivery.Message
 	exec := func(query string, args ...any) {
 		each.exec(ctx, query, append([]any{l.claim.Route, l.claim.Shard, d.Seq}, args...)...)
@@ -209,24 +208,24 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *relay.Outcome
 	outcome := []any{o.State, o.RetryAfter.Microseconds(), o.Attempts, strings.ToValidUTF8(o.Error, "\uFFFD"), closes, o.Class}
 	// A message that only waits for its turn needs no copy, because retention keeps it in the message table.
 	// But an operator's retry can clear an expiry only in a copy.
-	noCopy := o.State == outbox.StatePending && o.Class == "" && m.Expires.IsZero()
+	noCopy := o.State == stored.StatePending && o.Class == "" && m.Expires.IsZero()
 	switch {
-	case o.State == outbox.StateSent:
+	case o.State == stored.StateSent:
 		exec(unparkSQL)
 	case d.Changed():
 		exec(operatorSettledSQL)
-	case where == inParked && o.State == outbox.StateBlocked:
+	case where == inParked && o.State == stored.StateBlocked:
 		exec(arriveAgainSQL)
 		exec(parkAgainSQL, outcome...)
 	case where == inParked:
-		if o.State == outbox.StatePending && d.Place == relay.PlaceNext {
+		if o.State == stored.StatePending && d.Place == storage.PlaceNext {
 			exec(arriveAgainSQL)
 		}
 		exec(parkAgainSQL, outcome...)
 		if !noCopy {
 			exec(l.queries.fillCopy)
 		}
-	case o.State == outbox.StateBlocked:
+	case o.State == stored.StateBlocked:
 		exec(parkBlockedSQL, m.Key, o.Attempts, o.Error, closes)
 	case where == inLog && noCopy:
 		exec(parkPendingSQL, append(outcome[:5], m.Key)...)

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // cursorState is where a lease stood when its state was recorded last. If somebody deletes the
 // cursor's row, the next lease of the same Store goes on there. If it began where the route's Start
-// says, relay.StartNow would skip messages that were not sent yet.
+// says, storage.StartNow would skip messages that were not sent yet.
 type cursorState struct {
 	pos, started, topicsFrom int64
 	unsettled                string
@@ -32,7 +32,7 @@ type cursorKey struct {
 	shard int
 }
 
-// fencedError returns the error for a row that does not have the token. It wraps relay.ErrFenced.
+// fencedError returns the error for a row that does not have the token. It wraps storage.ErrFenced.
 // If the row is missing although nobody removed the route, the error says so.
 func (l *lease) fencedError(ctx context.Context, q querier) error {
 	var missing, removed bool
@@ -44,7 +44,7 @@ func (l *lease) fencedError(ctx context.Context, q querier) error {
 		return l.whyFenced(ctx, q) // Close asks again
 	}
 	return fmt.Errorf("its row in postrider_cursor was deleted; the relay creates a new one and continues from %d (to start a route from the beginning, use 'postrider route remove'): %w",
-		l.lastState.pos, relay.ErrFenced)
+		l.lastState.pos, storage.ErrFenced)
 }
 
 // removedSince reports whether an operator has removed the route. If the role cannot read the audit,
@@ -59,7 +59,7 @@ func (l *lease) removedSince(ctx context.Context, q querier, since int64) (remov
 
 // keepLastState notes where a lease stood. If at is nil, the database has the state, and the note is
 // deleted.
-func (s *Store) keepLastState(claim *relay.Claim, at *cursorState) {
+func (s *Store) keepLastState(claim *storage.Claim, at *cursorState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at == nil {
@@ -85,14 +85,14 @@ func (l *lease) startState(ctx context.Context, tx *transaction, last int64) (cu
 			return before, nil
 		}
 	}
-	if l.claim.Start != relay.StartNow {
+	if l.claim.Start != storage.StartNow {
 		return cursorState{unsettled: "[]"}, nil
 	}
 	pos, err := l.startNow(ctx, tx, last)
 	return cursorState{pos: pos, started: pos, topicsFrom: pos, unsettled: "[]"}, err
 }
 
-// A start mark records where a route with relay.StartNow began on a shard. It outlives a cursor
+// A start mark records where a route with storage.StartNow began on a shard. It outlives a cursor
 // that is deleted by hand, so that no process takes the route for a new one.
 //
 // It is a row of postrider_receipt, which every relay's role can write. No receipt has its slot.
@@ -112,7 +112,7 @@ const (
 
 // markStart writes the start mark of a lease that was just taken.
 func (l *lease) markStart(ctx context.Context, tx *transaction) error {
-	if l.claim.Start != relay.StartNow {
+	if l.claim.Start != storage.StartNow {
 		return nil
 	}
 	_, err := tx.ExecContext(ctx, markStartSQL, l.claim.Route, l.claim.Shard, -l.lastState.started)
@@ -132,7 +132,7 @@ func unmarkStart(ctx context.Context, tx *transaction, route string) error {
 	return err
 }
 
-// startNow returns the position of a new cursor with relay.StartNow. That is last, unless the route
+// startNow returns the position of a new cursor with storage.StartNow. That is last, unless the route
 // has run before. Then it repeats its messages, because nothing says which of them it has sent.
 func (l *lease) startNow(ctx context.Context, tx *transaction, last int64) (int64, error) {
 	var started, markedAt int64

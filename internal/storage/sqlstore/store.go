@@ -74,7 +74,7 @@ type LogVersion struct {
 	Outdated   <-chan struct{} // is closed when there is a newer version; nil: the leases must ask
 }
 
-// Store implements relay.Store. It is safe for concurrent use. Public
+// Store implements storage.Store. It is safe for concurrent use. Public
 // types embed it, so each exported method is public.
 type Store struct {
 	contract.PlainStore

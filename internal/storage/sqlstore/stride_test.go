@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqlstore"
-	"github.com/postrider/postrider/relay"
 )
 
 // A lease reads past messages of other routes in large pages, though the relay asks
@@ -18,7 +18,7 @@ func TestMessagesOfOthersAreReadInLargePages(t *testing.T) {
 		SELECT randomblob(16), CASE WHEN i > ?1 THEN 'wanted' ELSE 'other' END, '', '', '', '{}', x'', 0 FROM n`, others); err != nil {
 		t.Fatal(err)
 	}
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"wanted"}})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"wanted"}})
 	if err != nil {
 		t.Fatal(err)
 	}

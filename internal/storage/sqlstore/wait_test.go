@@ -7,18 +7,18 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqlstore"
-	"github.com/postrider/postrider/relay"
 )
 
 func TestIdleLeasesShareTheirWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const routes = 50
 		s := open(t)
-		leases := make([]relay.Lease, routes)
+		leases := make([]storage.Lease, routes)
 		for i := range leases {
 			var err error
-			if leases[i], err = s.Acquire(t.Context(), relay.Claim{Route: fmt.Sprint(i), Owner: "test", TTL: time.Hour, Topics: []string{"**"}}); err != nil {
+			if leases[i], err = s.Acquire(t.Context(), storage.Claim{Route: fmt.Sprint(i), Owner: "test", TTL: time.Hour, Topics: []string{"**"}}); err != nil {
 				t.Fatal(err)
 			}
 		}

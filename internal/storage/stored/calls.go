@@ -6,7 +6,7 @@ import (
 )
 
 // A relay that releases a shard during a call parks the call's messages, with one of these texts as their error;
-// see relay.Lease. They are a stored format: never change them. The stores put them into SQL literals.
+// see storage.Lease. They are a stored format: never change them. The stores put them into SQL literals.
 const (
 	// LeftCall begins each text. While such a row is not due, its call may be running.
 	LeftCall = "its shard was released during its call, which "

@@ -28,7 +28,7 @@ func EarliestSend(created, notBefore time.Time) time.Time {
 }
 
 // MayBeForgotten reports whether an inbox may have deleted the record of a message by now. A
-// negative retention, such as relay.Keep, has no end.
+// negative retention, such as storage.Keep, has no end.
 func MayBeForgotten(due, now time.Time, retention time.Duration) bool {
 	return retention >= 0 && (retention <= NoInbox || now.Sub(due) >= retention)
 }

@@ -8,16 +8,16 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // Tables is what Clean needs from a store. Each function handles one page. more means that it is
 // worth calling again at once.
 type Tables struct {
 	Shards      int
-	CleanLog    func(ctx context.Context, shard int, keep relay.Retention) (deleted int64, more bool, err error)
-	CleanParked func(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error)
+	CleanLog    func(ctx context.Context, shard int, keep storage.Retention) (deleted int64, more bool, err error)
+	CleanParked func(ctx context.Context, keep storage.Retention) (deleted int64, more bool, err error)
 }
 
 // mostParkedPages is how many pages of parked messages one call looks through for something to delete. Such a
@@ -25,9 +25,9 @@ type Tables struct {
 const mostParkedPages = 100
 
 // Clean deletes from one page of each shard's message table, and from one page of parked messages. It stops at
-// the first error, and returns what was deleted until then. See relay.Store.
-func Clean(ctx context.Context, t Tables, keep relay.Retention) (relay.Cleaned, error) {
-	var total relay.Cleaned
+// the first error, and returns what was deleted until then. See storage.Store.
+func Clean(ctx context.Context, t Tables, keep storage.Retention) (storage.Cleaned, error) {
+	var total storage.Cleaned
 	if keep.Sent >= 0 {
 		for shard := range t.Shards {
 			deleted, more, err := t.CleanLog(ctx, shard, keep)
@@ -124,12 +124,12 @@ func (l *Log) Fail() { l.leftovers.fail() }
 type Line struct {
 	Route string
 	Shard int
-	State outbox.State
+	State stored.State
 }
 
 // Lines returns the lines whose messages are not kept forever. find returns those of one state that
 // have any messages, so that empty ones cost no page.
-func Lines(keep relay.Retention, find func(outbox.State) ([]Line, error)) ([]Line, error) {
+func Lines(keep storage.Retention, find func(stored.State) ([]Line, error)) ([]Line, error) {
 	var lines []Line
 	for _, state := range keep.Ends() {
 		found, err := find(state)

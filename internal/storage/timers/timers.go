@@ -38,7 +38,7 @@ type Timer struct {
 // Name returns the timer's primary key.
 func (t *Timer) Name() Name { return Name{Key: t.Key, Topic: t.Topic, Type: t.Type} }
 
-// Firer is the result of relay.Store's Timers. It is safe for concurrent use.
+// Firer is the result of storage.Store's Timers. It is safe for concurrent use.
 type Firer interface {
 	// Fire enqueues the messages of due timers and deletes their rows, in one transaction of limited size.
 	// A message keeps its timer's ID and expiry, and has no NotBefore. The timers of a key fire in the order

@@ -7,8 +7,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // enqueueFull enqueues a message that has another value in each field, so a copy that swaps or drops one differs.
@@ -35,7 +36,7 @@ func (r *storeRig[Tx]) enqueueFull() outbox.Message {
 }
 
 // whole checks that a delivery has each field of the message.
-func (r *storeRig[Tx]) whole(want outbox.Message, got relay.Delivery) {
+func (r *storeRig[Tx]) whole(want outbox.Message, got storage.Delivery) {
 	r.tb.Helper()
 	if diff := differ(want, got.Message); diff != "" {
 		r.tb.Fatalf("the message has changed:\n%s", diff)
@@ -45,13 +46,13 @@ func (r *storeRig[Tx]) whole(want outbox.Message, got relay.Delivery) {
 // adminCopyTests follow a message through each state in which a store may copy it. A retry removes its
 // expiry, and so does the replay of a sent message.
 func adminCopyTests[Tx any]() []storeTest[Tx] {
-	request := func(action admin.Action, m outbox.Message, states ...outbox.State) admin.Request {
+	request := func(action admin.Action, m outbox.Message, states ...stored.State) admin.Request {
 		return admin.Request{Action: action, Filter: admin.Filter{Route: "route", IDs: []uuid.UUID{m.ID}, States: states}}
 	}
 	return []storeTest[Tx]{
 		{name: "each outcome keeps all fields", run: func(r *storeRig[Tx]) {
 			m := r.enqueueFull()
-			for name, first := range map[string]func(relay.Delivery, time.Duration) relay.Outcome{"untried": pending, "tried": retrying} {
+			for name, first := range map[string]func(storage.Delivery, time.Duration) storage.Outcome{"untried": pending, "tried": retrying} {
 				lease := r.acquire(route(name))
 				r.settle(lease, first(r.expect(lease, m.Type)[0], time.Millisecond))
 				parked := r.expect(lease, m.Type)[0]
@@ -66,7 +67,7 @@ func adminCopyTests[Tx any]() []storeTest[Tx] {
 			r.settle(lease, failed(r.expect(lease, m.Type)[0]))
 			shown, err := r.admin().Show(r.ctx, m.ID)
 			r.ok("show", err)
-			r.whole(m, relay.Delivery{Message: shown[0].Message})
+			r.whole(m, storage.Delivery{Message: shown[0].Message})
 			r.acts(request(admin.Retry, m), m.Type)
 			m.Expires = time.Time{}
 			r.whole(m, r.hears(lease, m.Type)[0])
@@ -74,8 +75,8 @@ func adminCopyTests[Tx any]() []storeTest[Tx] {
 		{name: "a discard of a pending message keeps all fields", run: func(r *storeRig[Tx]) {
 			m := r.enqueueFull()
 			r.close(r.acquire())
-			r.acts(request(admin.Discard, m, outbox.StatePending), m.Type)
-			r.acts(request(admin.Retry, m, outbox.StateDiscarded), m.Type)
+			r.acts(request(admin.Discard, m, stored.StatePending), m.Type)
+			r.acts(request(admin.Retry, m, stored.StateDiscarded), m.Type)
 			m.Expires = time.Time{}
 			r.whole(m, r.hears(r.acquire(), m.Type)[0])
 		}},

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // AdminHistory tests the causes of failures, blocked keys and the history of messages. It needs Harness.Admin.
@@ -30,13 +31,13 @@ func Receipts[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, []storeTest[Tx]{{name: "receipts", run: testReceipts[Tx]}})
 }
 
-func failedWith(d relay.Delivery, class, text string) relay.Outcome {
+func failedWith(d storage.Delivery, class, text string) storage.Outcome {
 	o := failed(d)
 	o.Class, o.Error = class, text
 	return o
 }
 
-func (r *storeRig[Tx]) history(d relay.Delivery) admin.History {
+func (r *storeRig[Tx]) history(d storage.Delivery) admin.History {
 	r.tb.Helper()
 	h, err := r.admin().History(r.ctx, &admin.Detail{Place: admin.Place{Seq: d.Seq}, Message: d.Message})
 	r.ok("history", err)
@@ -70,7 +71,7 @@ func testBlockedKeys[Tx any](r *storeRig[Tx]) {
 	r.enqueue(slices.Concat(messages("z", "z1", "z2", "z3"), messages("a", "a1", "a2"), messages("alone", "x"))...)
 	lease := r.acquire(hold(true))
 	got := r.take(lease, 6)
-	r.settle(lease, append([]relay.Outcome{failed(got[0]), retrying(got[3], time.Hour), failed(got[5])}, blocked(got[1], got[2], got[4])...)...)
+	r.settle(lease, append([]storage.Outcome{failed(got[0]), retrying(got[3], time.Hour), failed(got[5])}, blocked(got[1], got[2], got[4])...)...)
 	check := func(q admin.KeyQuery, want string) {
 		r.tb.Helper()
 		all, err := r.admin().BlockedKeys(r.ctx, q)
@@ -122,7 +123,7 @@ func testReleaseLookups[Tx any](r *storeRig[Tx]) {
 	}
 	r.enqueue(all...)
 	lease := r.acquire(hold(true))
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	for pair := range slices.Chunk(r.take(lease, len(all)), 2) {
 		outcomes = append(outcomes, failed(pair[0]), blocked(pair[1])[0])
 	}
@@ -138,7 +139,7 @@ func testReleaseLookups[Tx any](r *storeRig[Tx]) {
 func testAttempts[Tx any](r *storeRig[Tx]) {
 	r.enqueue(message("k", "a"))
 	lease := r.acquire()
-	var d relay.Delivery
+	var d storage.Delivery
 	for n := 1; n <= 22; n++ {
 		d = r.take(lease, 1)[0]
 		o := retrying(d, time.Millisecond)
@@ -162,7 +163,7 @@ func testChanged[Tx any](r *storeRig[Tx]) {
 	r.enqueue(messages("", numbered(admin.MaxOperation+2)...)...)
 	lease := r.acquire()
 	got := r.take(lease, admin.MaxOperation+2)
-	r.settle(lease, append(as(outbox.StateFailed, slices.Concat(got[:1], got[2:])...), sent(got[1])...)...)
+	r.settle(lease, append(as(stored.StateFailed, slices.Concat(got[:1], got[2:])...), sent(got[1])...)...)
 	enough := errors.New("enough")
 	result, err := r.admin().Act(r.ctx, admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "route"}, By: "anna",
 		Progress: func(admin.Result) error { return enough }})
@@ -176,7 +177,7 @@ func testChanged[Tx any](r *storeRig[Tx]) {
 	} {
 		changes, err := r.admin().Changed(r.ctx, result.AuditID, after, 2)
 		r.ok("changed", err)
-		if !slices.EqualFunc(changes, want, func(c admin.Change, seq int64) bool { return c.Seq == seq && c.Now.State == outbox.StateDiscarded }) {
+		if !slices.EqualFunc(changes, want, func(c admin.Change, seq int64) bool { return c.Seq == seq && c.Now.State == stored.StateDiscarded }) {
 			r.tb.Errorf("after %v: %+v, want %v", after, changes, want)
 		}
 	}
@@ -190,12 +191,12 @@ func testChanged[Tx any](r *storeRig[Tx]) {
 func testReceipts[Tx any](r *storeRig[Tx]) {
 	r.enqueue(message("", "a"))
 	d := r.take(r.acquire(), 1)[0]
-	receipt := relay.Receipt{Seq: d.Seq, ID: d.Message.ID, Destination: "orders", BrokerID: "3/4711"}
-	r.ok("keep", r.h.Store.KeepReceipts(r.ctx, "route", 0, []relay.Receipt{receipt}))
+	receipt := storage.Receipt{Seq: d.Seq, ID: d.Message.ID, Destination: "orders", BrokerID: "3/4711"}
+	r.ok("keep", r.h.Store.KeepReceipts(r.ctx, "route", 0, []storage.Receipt{receipt}))
 	if all := r.history(d).Receipts; len(all) != 1 || all[0].BrokerID != "3/4711" || all[0].Destination != "orders" || all[0].At.IsZero() {
 		r.tb.Errorf("receipts: %+v", all)
 	}
-	r.ok("replace", r.h.Store.KeepReceipts(r.ctx, "route", 0, []relay.Receipt{receipt, {Seq: d.Seq + relay.ReceiptSlots}}))
+	r.ok("replace", r.h.Store.KeepReceipts(r.ctx, "route", 0, []storage.Receipt{receipt, {Seq: d.Seq + storage.ReceiptSlots}}))
 	if all := r.history(d).Receipts; len(all) != 0 {
 		r.tb.Errorf("a newer message has not replaced %+v", all)
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/routenames"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // join starts as a relay does whose route has this name and continues from. It returns the route's stored name.
@@ -60,7 +60,7 @@ func adminNameTests[Tx any]() []storeTest[Tx] {
 					r.tb.Errorf("under %q, the blocked keys are %+v, %v", name, keys, err)
 				}
 			}
-			filter := admin.Filter{Route: "second", States: []outbox.State{outbox.StateRetrying}}
+			filter := admin.Filter{Route: "second", States: []stored.State{stored.StateRetrying}}
 			result, err := r.admin().Act(r.ctx, admin.Request{Action: admin.Retry, Filter: filter, By: "ann"})
 			if err != nil || result.Counts.Routes["third"] != 1 {
 				r.tb.Errorf("the retry: %+v, %v", result, err)
@@ -80,11 +80,11 @@ func adminNameTests[Tx any]() []storeTest[Tx] {
 			lease := r.acquire()
 			r.settle(lease, failed(r.take(lease, 1)[0]))
 			r.join("new", "route")
-			r.look(r.h.Store, relay.Member{Owner: "one", Routes: []string{"route"}}, longTTL)
+			r.look(r.h.Store, storage.Member{Owner: "one", Routes: []string{"route"}}, longTTL)
 			if _, err := r.admin().RemoveRoute(r.ctx, "route", false, "ann", ""); !errors.Is(err, admin.ErrServed) {
 				r.tb.Errorf("while a relay uses the name: %v", err)
 			}
-			r.ok("report", r.h.Store.Report(r.ctx, "one", relay.Report{Traffic: []relay.Traffic{{Route: "route", Alias: "new"}}}))
+			r.ok("report", r.h.Store.Report(r.ctx, "one", storage.Report{Traffic: []storage.Traffic{{Route: "route", Alias: "new"}}}))
 			removed, err := r.admin().RemoveRoute(r.ctx, "route", false, "ann", "")
 			if err != nil || removed != (admin.Removed{FreedFrom: "new"}) {
 				r.tb.Fatalf("removed %+v, %v", removed, err)
@@ -99,7 +99,7 @@ func adminNameTests[Tx any]() []storeTest[Tx] {
 				r.tb.Errorf("the renamed route is now stored as %q", stored)
 			}
 			r.hasRoutes("new", "route")
-			failures := []outbox.State{outbox.StateFailed}
+			failures := []stored.State{stored.StateFailed}
 			r.lists(admin.Filter{Route: "route", States: failures})
 			r.lists(admin.Filter{Route: "new", States: failures}, "a")
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 func adminRouteTests[Tx any]() []storeTest[Tx] {
@@ -43,7 +43,7 @@ func adminRouteTests[Tx any]() []storeTest[Tx] {
 			r.close(r.acquire())
 			_, err := r.admin().Pause(r.ctx, "route", "anna", "")
 			r.ok("pause", err)
-			roster, err := r.h.Store.Look(r.ctx, relay.Member{Owner: "one", Routes: []string{"route"}}, longTTL)
+			roster, err := r.h.Store.Look(r.ctx, storage.Member{Owner: "one", Routes: []string{"route"}}, longTTL)
 			r.ok("look at the roster", err)
 			if !slices.Equal(roster.Paused, []string{"route"}) {
 				r.tb.Errorf("paused: %q", roster.Paused)
@@ -98,7 +98,7 @@ func adminRouteTests[Tx any]() []storeTest[Tx] {
 			if r.routeStatus("route").Paused {
 				r.tb.Error("the new one is paused")
 			}
-			r.lists(admin.Filter{Route: "other", States: []outbox.State{outbox.StateFailed}}, "a")
+			r.lists(admin.Filter{Route: "other", States: []stored.State{stored.StateFailed}}, "a")
 		}},
 		{name: "the audit goes back in pages", run: func(r *storeRig[Tx]) {
 			r.close(r.acquire())

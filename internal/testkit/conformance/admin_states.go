@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
-func (r *storeRig[Tx]) stateCount(state outbox.State) admin.StateCount {
+func (r *storeRig[Tx]) stateCount(state stored.State) admin.StateCount {
 	r.tb.Helper()
 	for _, c := range r.routeStatus("route").Parked {
 		if c.State == state {
@@ -30,21 +31,21 @@ func (r *storeRig[Tx]) later() time.Time {
 	}
 }
 
-func (r *storeRig[Tx]) actOn(action admin.Action, states ...outbox.State) {
+func (r *storeRig[Tx]) actOn(action admin.Action, states ...stored.State) {
 	r.tb.Helper()
 	r.act(admin.Request{Action: action, IncludeExpired: action == admin.Retry, Filter: admin.Filter{Route: "route", States: states}})
 }
 
-func waitingForTurn(d relay.Delivery) relay.Outcome {
-	return relay.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Hour, Error: "waits for its turn in a large backlog"}
+func waitingForTurn(d storage.Delivery) storage.Outcome {
+	return storage.Outcome{Delivery: d, State: stored.StatePending, RetryAfter: time.Hour, Error: "waits for its turn in a large backlog"}
 }
 
-func snoozed(d relay.Delivery) relay.Outcome {
-	return relay.Outcome{Delivery: d, State: outbox.StateRetrying, RetryAfter: time.Hour, Error: "snoozed for 1h0m0s"}
+func snoozed(d storage.Delivery) storage.Outcome {
+	return storage.Outcome{Delivery: d, State: stored.StateRetrying, RetryAfter: time.Hour, Error: "snoozed for 1h0m0s"}
 }
 
-func expiredUnsent(d relay.Delivery) relay.Outcome {
-	return relay.Outcome{Delivery: d, State: outbox.StateExpired}
+func expiredUnsent(d storage.Delivery) storage.Outcome {
+	return storage.Outcome{Delivery: d, State: stored.StateExpired}
 }
 
 func adminStateTests[Tx any]() []storeTest[Tx] {
@@ -74,13 +75,13 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 			if s.Routes[0].Backlog != 20 || len(s.Unrouted) != 1 || s.Unrouted[0].Topic != "typo" {
 				r.tb.Errorf("status %+v", s)
 			}
-			for state, want := range map[outbox.State]string{outbox.StatePending: "orders", admin.NoRoute: "typo"} {
-				listed := r.list(admin.Filter{States: []outbox.State{state}}, 7)
+			for state, want := range map[stored.State]string{stored.StatePending: "orders", admin.NoRoute: "typo"} {
+				listed := r.list(admin.Filter{States: []stored.State{state}}, 7)
 				if len(listed) != 20 || slices.ContainsFunc(listed, func(m admin.Item) bool { return m.Topic != want }) {
 					r.tb.Errorf("%d are listed as %s, want 20 of the topic %s", len(listed), state, want)
 				}
 			}
-			discard := admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "orders", States: []outbox.State{outbox.StatePending}}}
+			discard := admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "orders", States: []stored.State{stored.StatePending}}}
 			discard.Each = func(m admin.Touched) {
 				if m.Changed != (m.Shard == 0) || m.Changed == strings.Contains(m.Left, "no relay has read this shard") {
 					r.tb.Errorf("discard on shard %d: changed %t, %s", m.Shard, m.Changed, m.Left)
@@ -98,7 +99,7 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 			got := r.take(lease, 2)
 			before := r.later()
 			r.settle(lease, expiredUnsent(got[0]), expiredUnsent(got[1]))
-			if c := r.stateCount(outbox.StateExpired); c.Recent != 2 || c.RecentAtLeast || c.LastAt.Before(before) {
+			if c := r.stateCount(stored.StateExpired); c.Recent != 2 || c.RecentAtLeast || c.LastAt.Before(before) {
 				r.tb.Errorf("two have expired after %v: %+v", before, c)
 			}
 		}},
@@ -149,7 +150,7 @@ func (r *storeRig[Tx]) checkHeld() {
 	heldIs(admin.Held{})
 	r.settle(lease, failed(got[1]))
 	heldIs(admin.Held{Keys: 1})
-	r.settle(lease, append([]relay.Outcome{failed(got[4])}, blocked(got[5:]...)...)...)
+	r.settle(lease, append([]storage.Outcome{failed(got[4])}, blocked(got[5:]...)...)...)
 	heldIs(admin.Held{Keys: 2, Messages: 3})
 
 	few, err := r.admin().Status(r.ctx, admin.StatusOptions{CountUpTo: 2})
@@ -171,7 +172,7 @@ func (r *storeRig[Tx]) checkScheduledBacklog() {
 	r.enqueue(soon, late)
 	lease := r.acquire()
 	got := r.take(lease, 2)
-	r.settle(lease, relay.Outcome{Delivery: got[0], State: outbox.StateScheduled}, relay.Outcome{Delivery: got[1], State: outbox.StateScheduled})
+	r.settle(lease, storage.Outcome{Delivery: got[0], State: stored.StateScheduled}, storage.Outcome{Delivery: got[1], State: stored.StateScheduled})
 	r.close(lease)
 	for !r.later().After(soon.NotBefore) {
 		time.Sleep(10 * time.Millisecond)
@@ -187,11 +188,11 @@ func (r *storeRig[Tx]) checkQueued() {
 	got := r.take(lease, 3)
 	r.settle(lease, failed(got[0]), expiredUnsent(got[1]), waitingForTurn(got[2]))
 	r.close(lease)
-	r.actOn(admin.Discard, outbox.StatePending)
+	r.actOn(admin.Discard, stored.StatePending)
 	asked := r.later()
-	r.actOn(admin.Retry, outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded)
+	r.actOn(admin.Retry, stored.StateFailed, stored.StateExpired, stored.StateDiscarded)
 
-	c := r.stateCount(outbox.StateRetrying)
+	c := r.stateCount(stored.StateRetrying)
 	if c.Count != 3 || c.Queued != 3 || c.QueuedAt.Before(asked) || c.Oldest.Before(asked) || c.LastError != "" {
 		r.tb.Errorf("retried at %v: %+v", asked, c)
 	}
@@ -227,7 +228,7 @@ func (r *storeRig[Tx]) checkKindsOfRetrying() {
 	r.close(lease)
 	r.act(admin.Request{Action: admin.Retry, Filter: admin.Filter{Places: []admin.Place{{Seq: got[2].Seq}, {Seq: got[3].Seq}}}})
 
-	c := r.stateCount(outbox.StateRetrying)
+	c := r.stateCount(stored.StateRetrying)
 	if c.Count != 4 || c.Queued != 2 || c.Snoozed != 1 || c.LastError != "the broker refused it" || !c.Oldest.Equal(got[0].Message.CreatedAt) {
 		r.tb.Errorf("retrying: %+v", c)
 	}

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 func (r *storeRig[Tx]) status() admin.Status {
@@ -69,7 +70,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 			reports("topic typo. 2 messages")
 			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Places: []admin.Place{{Seq: 3}}}})
 			reports("topic typo. 1 message")
-			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "typo", States: []outbox.State{admin.NoRoute}}})
+			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "typo", States: []stored.State{admin.NoRoute}}})
 			reports("")
 		}},
 		{name: "lag, counts and the last error", run: func(r *storeRig[Tx]) {
@@ -88,7 +89,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 			}
 			near(r, "the oldest pending", s.OldestPending)
 			near(r, "the oldest unread", s.OldestUnread)
-			for state, want := range map[outbox.State]int64{"retrying": 1, "blocked": 2, "failed": 1, "expired": 0} {
+			for state, want := range map[stored.State]int64{"retrying": 1, "blocked": 2, "failed": 1, "expired": 0} {
 				if n, atLeast := s.Count(state); n != want || atLeast {
 					r.tb.Errorf("%s: %d (at least: %v), want %d", state, n, atLeast, want)
 				}
@@ -123,7 +124,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 			}
 			lease := r.acquire()
 			got := r.take(lease, 3)
-			slices.SortFunc(got, func(a, b relay.Delivery) int { return strings.Compare(a.Message.Type, b.Message.Type) })
+			slices.SortFunc(got, func(a, b storage.Delivery) int { return strings.Compare(a.Message.Type, b.Message.Type) })
 			r.settle(lease, retrying(got[2], time.Hour), failed(got[0]))
 			finding := func(kind admin.Kind) admin.Finding {
 				s := r.status()
@@ -234,7 +235,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 		}},
 		{name: "relays that take different topics", shards: 2, run: (*storeRig[Tx]).checkRelaysWithDifferentTopics},
 		{name: "relays at work", run: func(r *storeRig[Tx]) {
-			_, err := r.h.Store.Look(r.ctx, relay.Member{Owner: "one", Routes: []string{"idle", "route"}}, longTTL)
+			_, err := r.h.Store.Look(r.ctx, storage.Member{Owner: "one", Routes: []string{"idle", "route"}}, longTTL)
 			r.ok("look at the roster", err)
 			s := r.status()
 			if len(s.Relays) != 1 || s.Relays[0].Owner != "one" || !slices.Equal(s.Relays[0].Routes, []string{"idle", "route"}) || !s.Relays[0].Expires.After(s.At) {
@@ -307,7 +308,7 @@ func (r *storeRig[Tx]) checkRelaysWithDifferentTopics() {
 		{Owner: "one", Topics: []string{"a", "b"}, Lease: longTTL},
 		{Owner: "two", Topics: []string{"b", "c"}, Lease: longTTL},
 	}
-	var leases []relay.Lease
+	var leases []storage.Lease
 	for i, s := range relays {
 		leases = append(leases, r.acquire(shard(i), owner(s.Owner), topics(s.Topics...)))
 	}

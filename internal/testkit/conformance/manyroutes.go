@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -18,7 +19,7 @@ func (acceptAll) Publish(_ context.Context, msgs []outbox.Message) []outbox.Resu
 
 // ManyRoutes checks that one relay with count routes sends a message on all of them within the
 // given time. enqueue must commit one message with the topic "orders", which every route matches.
-func ManyRoutes(t *testing.T, store relay.Store, count int, within time.Duration, enqueue func()) {
+func ManyRoutes(t *testing.T, store storage.Store, count int, within time.Duration, enqueue func()) {
 	t.Helper()
 	routes := make([]relay.Route, count)
 	for i := range routes {

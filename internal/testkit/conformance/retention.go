@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -30,7 +31,7 @@ func (r *storeRig[Tx]) clean(keep relay.Retention) {
 	r.cleanFrom(r.second(), keep)
 }
 
-func (r *storeRig[Tx]) cleanFrom(store relay.Store, keep relay.Retention) {
+func (r *storeRig[Tx]) cleanFrom(store storage.Store, keep relay.Retention) {
 	r.tb.Helper()
 	for more := true; more; {
 		cleaned, err := store.Clean(r.ctx, keep)
@@ -104,7 +105,7 @@ func retentionTests[Tx any]() []storeTest[Tx] {
 			r.expect(r.acquire(route("idle")), "a", "b")
 		}},
 		{name: "nothing while a relay's route has not begun", run: func(r *storeRig[Tx]) {
-			_, err := r.h.Store.Look(r.ctx, relay.Member{Owner: "another", Routes: []string{"route", "coming"}}, longTTL)
+			_, err := r.h.Store.Look(r.ctx, storage.Member{Owner: "another", Routes: []string{"route", "coming"}}, longTTL)
 			r.ok("look", err)
 			r.enqueue(messages("k", "a")...)
 			lease := r.acquire()
@@ -165,7 +166,7 @@ func retentionTests[Tx any]() []storeTest[Tx] {
 			r.settle(lease, sent(r.take(lease, n)[:n-1]...)...)
 			errs := make(chan error)
 			var cleaned [2]int64
-			for i, store := range []relay.Store{r.h.Store, r.second()} {
+			for i, store := range []storage.Store{r.h.Store, r.second()} {
 				go func() {
 					for more := true; more; {
 						did, err := store.Clean(r.ctx, atOnce)
@@ -197,7 +198,7 @@ func retentionTests[Tx any]() []storeTest[Tx] {
 			}
 			r.clean(atOnce)
 			again := r.expect(lease, "a")
-			if again[0].State != outbox.StatePending || string(again[0].Message.Payload) != string(got[0].Message.Payload) {
+			if again[0].State != stored.StatePending || string(again[0].Message.Payload) != string(got[0].Message.Payload) {
 				r.tb.Fatalf("it came as %s (%s) with %q", again[0].State, again[0].Error, again[0].Message.Payload)
 			}
 			r.settle(lease, sent(again...)...)
@@ -220,7 +221,7 @@ func retentionModel[Tx any](t *testing.T, factory Factory[Tx]) {
 			random := testsize.Rand(seed, fmt.Sprint(round))
 			r := newStoreRig(t, factory, 1)
 			lease := r.acquire()
-			var hand []relay.Delivery
+			var hand []storage.Delivery
 			unsent := map[string]bool{}
 			n := 0
 			for range 60 {
@@ -236,10 +237,10 @@ func retentionModel[Tx any](t *testing.T, factory Factory[Tx]) {
 					more, _ := r.receiveWithin(lease, 5*time.Millisecond)
 					hand = append(hand, more...)
 				case 3:
-					var outcomes []relay.Outcome
+					var outcomes []storage.Outcome
 					for i := range hand {
 						switch d := hand[i]; {
-						case d.State != outbox.StatePending:
+						case d.State != stored.StatePending:
 							t.Fatalf("%s came as %s: %s", d.Message.Type, d.State, d.Error)
 						case random.IntN(3) == 0:
 							outcomes = append(outcomes, retrying(d, time.Duration(random.IntN(3))*time.Millisecond))
@@ -269,7 +270,7 @@ func retentionModel[Tx any](t *testing.T, factory Factory[Tx]) {
 					t.Fatalf("%v did not come: %v", unsent, err)
 				}
 				for _, d := range got {
-					if d.State != outbox.StatePending || !unsent[d.Message.Type] {
+					if d.State != stored.StatePending || !unsent[d.Message.Type] {
 						t.Fatalf("%s came as %s: %s", d.Message.Type, d.State, d.Error)
 					}
 					delete(unsent, d.Message.Type)
@@ -284,7 +285,7 @@ func retentionModel[Tx any](t *testing.T, factory Factory[Tx]) {
 }
 
 // blockBehind blocks the messages that follow an unsent message of their key, as a relay does.
-func blockBehind(outcomes []relay.Outcome, unsent map[string]bool) []relay.Outcome {
+func blockBehind(outcomes []storage.Outcome, unsent map[string]bool) []storage.Outcome {
 	closed := map[string]bool{}
 	for i, o := range outcomes {
 		key := o.Delivery.Message.Key
@@ -292,7 +293,7 @@ func blockBehind(outcomes []relay.Outcome, unsent map[string]bool) []relay.Outco
 			outcomes[i] = blocked(o.Delivery)[0]
 			unsent[o.Delivery.Message.Type] = true
 		}
-		closed[key] = closed[key] || o.State != outbox.StateSent
+		closed[key] = closed[key] || o.State != stored.StateSent
 	}
 	return outcomes
 }

@@ -8,14 +8,13 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // isRun checks that the delivery has exactly the message of the run.
-func (f *scheduleFixture[Tx]) isRun(d relay.Delivery, run schedules.Run) {
+func (f *scheduleFixture[Tx]) isRun(d storage.Delivery, run schedules.Run) {
 	f.tb.Helper()
 	got, want := d.Message, run.Message()
 	sameNames := got.ID == want.ID && got.Topic == want.Topic && got.Key == want.Key && got.Type == want.Type
@@ -66,7 +65,7 @@ func (f *scheduleFixture[Tx]) receiveTwo() *callFixture[Tx] {
 // holdsKey checks whether m1, which has failed, blocks its key.
 func (f *callFixture[Tx]) holdsKey(want bool) {
 	f.tb.Helper()
-	if s := f.standing(outbox.StateFailed); s.Holds != want {
+	if s := f.standing(stored.StateFailed); s.Holds != want {
 		f.tb.Errorf("m1 blocks its key: %t, want %t", s.Holds, want)
 	}
 }
@@ -88,8 +87,8 @@ func (f *scheduleFixture[Tx]) testFailedCall() {
 	c.leave(time.Hour)
 	holder := c.holder(hold(true))
 	c.end(failed(c.m1))
-	c.settles(holder, "m1", outbox.StateFailed)
-	c.settles(holder, "m2", outbox.StatePending)
+	c.settles(holder, "m1", stored.StateFailed)
+	c.settles(holder, "m2", stored.StatePending)
 	c.holdsKey(false)
 }
 

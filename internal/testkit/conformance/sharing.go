@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // Sharing tests the roster: which relays are listed as running, in
@@ -61,7 +61,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 		{name: "without a sign of life it is gone when its time is over", run: func(r *storeRig[Tx]) {
 			const short = 600 * time.Millisecond
 			began := time.Now()
-			r.look(r.h.Store, relay.Member{Owner: "dead", Routes: []string{"route"}}, short)
+			r.look(r.h.Store, storage.Member{Owner: "dead", Routes: []string{"route"}}, short)
 			r.tick()
 			first := r.roster(r.second(), "alive")
 			if took := time.Since(began); took < short*2/3 {
@@ -77,20 +77,20 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 				r.tb.Fatalf("gone %v too early", early)
 			}
 			// It joins like a new relay.
-			r.look(r.h.Store, relay.Member{Owner: "dead", Routes: []string{"route"}}, longTTL)
+			r.look(r.h.Store, storage.Member{Owner: "dead", Routes: []string{"route"}}, longTTL)
 			r.roster(r.h.Store, "alive").is("alive", "dead")
 			r.roster(r.h.Store, "dead").is("alive", "dead")
 		}},
 		{name: "who goes on looking stays, and keeps its place", run: func(r *storeRig[Tx]) {
 			const short = 600 * time.Millisecond
 			other := r.second()
-			r.look(r.h.Store, relay.Member{Owner: "one"}, short)
+			r.look(r.h.Store, storage.Member{Owner: "one"}, short)
 			last := time.Now()
 			r.tick()
 			for end := last.Add(2 * short); last.Before(end); {
 				before := time.Now()
 				roster := r.roster(other, "two")
-				r.look(r.h.Store, relay.Member{Owner: "one"}, short)
+				r.look(r.h.Store, storage.Member{Owner: "one"}, short)
 				if time.Since(last) >= short*2/3 {
 					r.t.Log("the machine stood still for longer than the time to live: nothing is learnt")
 					return
@@ -101,8 +101,8 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 		}},
 		{name: "routes are told, and what changes of them", run: func(r *storeRig[Tx]) {
 			for _, routes := range [][]string{{"a", "b"}, {"b"}, {}, {`"quoted", {braced}`, "", "späte Post", `back\slash`, "null"}} {
-				r.look(r.h.Store, relay.Member{Owner: "one", Routes: routes}, longTTL)
-				for _, m := range r.look(r.second(), relay.Member{Owner: "two"}, longTTL).Members {
+				r.look(r.h.Store, storage.Member{Owner: "one", Routes: routes}, longTTL)
+				for _, m := range r.look(r.second(), storage.Member{Owner: "two"}, longTTL).Members {
 					if m.Owner == "one" && !slices.Equal(m.Routes, routes) {
 						r.tb.Errorf("routes %q, want %q", m.Routes, routes)
 					}
@@ -116,13 +116,13 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 		}},
 		{name: "many at once agree", run: func(r *storeRig[Tx]) {
 			const relays = 8
-			stores := []relay.Store{r.h.Store, r.second()}
+			stores := []storage.Store{r.h.Store, r.second()}
 			var all sync.WaitGroup
 			errs := make(chan error, relays)
 			for i := range relays {
 				all.Go(func() {
 					for range 10 {
-						self := relay.Member{Owner: fmt.Sprint("relay ", i), Routes: []string{"route"}}
+						self := storage.Member{Owner: fmt.Sprint("relay ", i), Routes: []string{"route"}}
 						if _, err := stores[i%2].Look(r.ctx, self, longTTL); err != nil {
 							errs <- err
 							return
@@ -158,18 +158,18 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 		}},
 		{name: "what troubles a relay shows until it is off the roster", run: func(r *storeRig[Tx]) {
 			r.roster(r.h.Store, "one")
-			report := func(owner string, troubles ...relay.Trouble) {
+			report := func(owner string, troubles ...storage.Trouble) {
 				r.tb.Helper()
 				ahead := r.now().Add(time.Hour) // the relay's clock is wrong
 				for i := range troubles {
 					troubles[i].Since, troubles[i].Last = ahead.Add(-time.Minute), ahead
 				}
-				r.ok("report", r.h.Store.Report(r.ctx, owner, relay.Report{At: ahead, Troubles: troubles}))
+				r.ok("report", r.h.Store.Report(r.ctx, owner, storage.Report{At: ahead, Troubles: troubles}))
 			}
 			shard := 0
-			report("one", relay.Trouble{Route: "route", Destination: `späte "Post"`, Class: "unavailable", Alarm: true, Error: "WRONGPASS \x00 'x'", Count: 7},
-				relay.Trouble{Route: "route", Shard: &shard, Class: relay.ClassStore, Error: "denied", Count: 1}, relay.Trouble{Route: "of another store"})
-			report("who is not there", relay.Trouble{Route: "route"})
+			report("one", storage.Trouble{Route: "route", Destination: `späte "Post"`, Class: "unavailable", Alarm: true, Error: "WRONGPASS \x00 'x'", Count: 7},
+				storage.Trouble{Route: "route", Shard: &shard, Class: storage.ClassStore, Error: "denied", Count: 1}, storage.Trouble{Route: "of another store"})
+			report("who is not there", storage.Trouble{Route: "route"})
 			s := r.routeStatus("route")
 			if len(s.Troubles) != 2 {
 				r.tb.Fatalf("troubles %+v", s.Troubles)
@@ -178,7 +178,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 			if first.Relay != "one" || first.Destination != `späte "Post"` || first.Class != "unavailable" || !first.Alarm || first.Error != "WRONGPASS \x00 'x'" || first.Count != 7 || first.Shard != nil {
 				r.tb.Errorf("the first: %+v", first)
 			}
-			if second.Shard == nil || *second.Shard != 0 || second.Class != relay.ClassStore {
+			if second.Shard == nil || *second.Shard != 0 || second.Class != storage.ClassStore {
 				r.tb.Errorf("the second: %+v", second)
 			}
 			if ago := r.now().Sub(first.Since); ago < 55*time.Second || ago > 70*time.Second {
@@ -229,24 +229,24 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 
 // seenRoster is a roster with the methods that check it.
 type seenRoster[Tx any] struct {
-	relay.Roster
+	storage.Roster
 	r *storeRig[Tx]
 }
 
 // roster returns the roster that the owner sees. The owner serves one route.
-func (r *storeRig[Tx]) roster(store relay.Store, owner string) seenRoster[Tx] {
+func (r *storeRig[Tx]) roster(store storage.Store, owner string) seenRoster[Tx] {
 	r.tb.Helper()
-	return seenRoster[Tx]{r.look(store, relay.Member{Owner: owner, Routes: []string{"route"}}, longTTL), r}
+	return seenRoster[Tx]{r.look(store, storage.Member{Owner: owner, Routes: []string{"route"}}, longTTL), r}
 }
 
-func (r *storeRig[Tx]) look(store relay.Store, self relay.Member, ttl time.Duration) relay.Roster {
+func (r *storeRig[Tx]) look(store storage.Store, self storage.Member, ttl time.Duration) storage.Roster {
 	r.tb.Helper()
 	roster, err := store.Look(r.ctx, self, ttl)
 	r.ok("look", err)
 	return roster
 }
 
-func (r *storeRig[Tx]) leave(store relay.Store, owner string) {
+func (r *storeRig[Tx]) leave(store storage.Store, owner string) {
 	r.tb.Helper()
 	r.ok("leave", store.Leave(r.ctx, owner))
 }
@@ -290,7 +290,7 @@ func (r *storeRig[Tx]) otherRelaysRead(owner string, troubles int) {
 	reader := r.second()
 	all, err := reader.Reports(r.ctx)
 	r.ok("reports", err)
-	var report relay.Report
+	var report storage.Report
 	if err := json.Unmarshal(all[owner], &report); err != nil || len(all) != 1 || len(report.Troubles) != troubles {
 		r.tb.Errorf("another relay reads %q: %v", all, err)
 	}

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Source tests what one Lease delivers and records: order, waiting, parking, retries, due times
@@ -41,7 +41,7 @@ func receiveTests[Tx any]() []storeTest[Tx] {
 		{name: "waits for a commit", run: func(r *storeRig[Tx]) {
 			lease := r.acquire()
 			type answer struct {
-				ds  []relay.Delivery
+				ds  []storage.Delivery
 				err error
 			}
 			answers := make(chan answer, 1)
@@ -97,7 +97,7 @@ func receiveTests[Tx any]() []storeTest[Tx] {
 		{name: "never more than asked for, parked or not", run: func(r *storeRig[Tx]) {
 			r.enqueue(messages("", numbered(10)...)...)
 			lease := r.acquire()
-			var outcomes []relay.Outcome
+			var outcomes []storage.Outcome
 			for _, d := range r.take(lease, 10) {
 				outcomes = append(outcomes, retrying(d, 0))
 			}
@@ -151,7 +151,7 @@ func receiveBesideSettle[Tx any](r *storeRig[Tx]) {
 	const total, keys = 300, 3
 	lease := r.acquire()
 	failures := make(chan error, 3)
-	received := make(chan []relay.Delivery, total)
+	received := make(chan []storage.Delivery, total)
 
 	go func() {
 		for i := range total {
@@ -227,7 +227,7 @@ func interruptedReceive[Tx any](r *storeRig[Tx]) {
 			continue
 		}
 		allowed = allowed * 2 / 3
-		var outcomes []relay.Outcome
+		var outcomes []storage.Outcome
 		for _, d := range got {
 			if d.Parked {
 				parked++
@@ -248,14 +248,14 @@ func putOffBesideReceive[Tx any](r *storeRig[Tx]) {
 	const total = 150
 	r.enqueue(messages("", numbered(total)...)...)
 	lease := r.acquire()
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	for _, d := range r.take(lease, total) {
 		outcomes = append(outcomes, retrying(d, 0))
 	}
 	r.settle(lease, outcomes...)
 
 	ctx, cancel := context.WithCancel(r.ctx)
-	received := make(chan relay.Delivery, 2*total)
+	received := make(chan storage.Delivery, 2*total)
 	var failure error
 	go func() {
 		defer close(received)
@@ -272,7 +272,7 @@ func putOffBesideReceive[Tx any](r *storeRig[Tx]) {
 	}()
 	seen := map[string]bool{}
 	for range total {
-		var d relay.Delivery
+		var d storage.Delivery
 		select {
 		case d = <-received:
 		case <-time.After(patience):
@@ -314,7 +314,7 @@ func pageTests[Tx any]() []storeTest[Tx] {
 			r.close(lease)                 // messages that were delivered but not settled come again
 			lease = r.acquire(owner("two"))
 			got := r.largePages(lease, n, size)
-			var outcomes []relay.Outcome
+			var outcomes []storage.Outcome
 			for _, d := range got {
 				outcomes = append(outcomes, pending(d, time.Millisecond))
 			}
@@ -325,7 +325,7 @@ func pageTests[Tx any]() []storeTest[Tx] {
 			const page = 510 // a little more than the built-in stores read at once
 			r.enqueue(messages("", numbered(3*page)...)...)
 			lease := r.acquire()
-			var done, open []relay.Delivery // one long range stays open, and then many short ones
+			var done, open []storage.Delivery // one long range stays open, and then many short ones
 			for i, d := range r.take(lease, 3*page) {
 				if i > page && i%2 == 1 {
 					done = append(done, d)
@@ -344,7 +344,7 @@ func pageTests[Tx any]() []storeTest[Tx] {
 			got := r.expect(lease, "a", "b", "c", "d", "e")
 			r.settle(lease, pending(got[0], time.Hour), pending(got[1], time.Hour), pending(got[2], time.Hour), blocked(got[3])[0], retrying(got[4], time.Hour))
 			r.quiet(lease)
-			numbers := func(ds ...relay.Delivery) (seqs []int64) {
+			numbers := func(ds ...storage.Delivery) (seqs []int64) {
 				for _, d := range ds {
 					seqs = append(seqs, d.Seq)
 				}
@@ -378,13 +378,13 @@ func pageTests[Tx any]() []storeTest[Tx] {
 }
 
 // largePages receives n messages of the given size. A page may have only a little more bytes
-// than relay.PageBytes. The messages of one page may come in several calls.
-func (r *storeRig[Tx]) largePages(lease relay.Lease, n, size int) (all []relay.Delivery) {
+// than storage.PageBytes. The messages of one page may come in several calls.
+func (r *storeRig[Tx]) largePages(lease storage.Lease, n, size int) (all []storage.Delivery) {
 	r.tb.Helper()
 	var want, got []string
 	for len(all) < n {
 		page := r.receive(lease, 1000)
-		if most := relay.PageBytes/size + 1; len(page) > most {
+		if most := storage.PageBytes/size + 1; len(page) > most {
 			r.tb.Fatalf("%d messages of %d bytes at once, want at most %d", len(page), size, most)
 		}
 		all = append(all, page...)

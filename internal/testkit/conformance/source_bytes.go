@@ -11,8 +11,8 @@ import (
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // differ compares messages byte for byte. Nil and empty payloads are equal, and so are nil and
@@ -63,7 +63,7 @@ func (r *storeRig[Tx]) giveIDs(msgs []outbox.Message) {
 
 // roundTrip receives the messages from the message tables, settles them for a retry, and receives
 // them again. It compares them both times.
-func (r *storeRig[Tx]) roundTrip(lease relay.Lease, want []outbox.Message) {
+func (r *storeRig[Tx]) roundTrip(lease storage.Lease, want []outbox.Message) {
 	r.tb.Helper()
 	byID := map[uuid.UUID]outbox.Message{}
 	for _, m := range want {
@@ -73,7 +73,7 @@ func (r *storeRig[Tx]) roundTrip(lease relay.Lease, want []outbox.Message) {
 		byID[m.ID] = m
 	}
 	for _, from := range []string{"log", "parked set"} {
-		var outcomes []relay.Outcome
+		var outcomes []storage.Outcome
 		for _, d := range r.take(lease, len(want)) {
 			m := byID[d.Message.ID]
 			m.CreatedAt = d.Message.CreatedAt

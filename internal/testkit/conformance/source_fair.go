@@ -7,8 +7,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // parkedLimit is small, so that a few hundred messages are a backlog.
@@ -17,8 +18,8 @@ const parkedLimit = 64
 // fairTests test that a backlog of one kind of message does not delay the others, or make settles costly.
 func fairTests[Tx any]() []storeTest[Tx] {
 	return []storeTest[Tx]{
-		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, outbox.StateSent) }},
-		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, outbox.StateFailed) }},
+		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, stored.StateSent) }},
+		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, stored.StateFailed) }},
 		{name: "hot keys leave room for another key", run: (*storeRig[Tx]).passHotKeys},
 		{name: "hot keys leave room under a new lease", run: (*storeRig[Tx]).passInheritedHotKeys},
 		{name: "a new lease lists the parked messages", run: (*storeRig[Tx]).listParked},
@@ -27,7 +28,7 @@ func fairTests[Tx any]() []storeTest[Tx] {
 }
 
 // acquireLimited skips the test for stores outside this module.
-func (r *storeRig[Tx]) acquireLimited(edit ...func(*relay.Claim)) relay.Lease {
+func (r *storeRig[Tx]) acquireLimited(edit ...func(*storage.Claim)) storage.Lease {
 	r.tb.Helper()
 	lease := r.acquire(edit...)
 	lease.LimitParked(parkedLimit, 1)
@@ -35,7 +36,7 @@ func (r *storeRig[Tx]) acquireLimited(edit ...func(*relay.Claim)) relay.Lease {
 }
 
 // overtakes receives until the named message comes. It adds the others to held, and settles none.
-func (r *storeRig[Tx]) overtakes(lease relay.Lease, name string, held *[]relay.Delivery) relay.Delivery {
+func (r *storeRig[Tx]) overtakes(lease storage.Lease, name string, held *[]storage.Delivery) storage.Delivery {
 	r.tb.Helper()
 	for len(*held) <= parkedLimit {
 		page := r.receive(lease, 10)
@@ -46,10 +47,10 @@ func (r *storeRig[Tx]) overtakes(lease relay.Lease, name string, held *[]relay.D
 		*held = append(*held, page...)
 	}
 	r.tb.Fatalf("%d parked messages are in flight before %s, want at most %d", len(*held), name, parkedLimit)
-	return relay.Delivery{}
+	return storage.Delivery{}
 }
 
-func (r *storeRig[Tx]) passBulkAction(action admin.Action, from outbox.State) {
+func (r *storeRig[Tx]) passBulkAction(action admin.Action, from stored.State) {
 	all := numbered(3 * parkedLimit)
 	r.enqueue(messages("k", all...)...)
 	lease := r.acquireLimited()
@@ -61,7 +62,7 @@ func (r *storeRig[Tx]) passBulkAction(action admin.Action, from outbox.State) {
 	}
 	r.operate(op)
 	held := r.take(lease, parkedLimit/2)
-	next := func(name string) relay.Delivery { r.tb.Helper(); return r.overtakes(lease, name, &held) }
+	next := func(name string) storage.Delivery { r.tb.Helper(); return r.overtakes(lease, name, &held) }
 
 	r.enqueue(message("k", "head"))
 	head := next("head")
@@ -79,7 +80,7 @@ func (r *storeRig[Tx]) passBulkAction(action admin.Action, from outbox.State) {
 	m := message("k", "scheduled")
 	m.NotBefore = r.now().Add(100 * time.Millisecond)
 	r.enqueue(m)
-	if d := next("scheduled"); d.State == outbox.StateScheduled {
+	if d := next("scheduled"); d.State == stored.StateScheduled {
 		r.settle(lease, as(d.State, d)...)
 		r.settle(lease, sent(next("scheduled"))...)
 	}
@@ -101,7 +102,7 @@ func (r *storeRig[Tx]) passBulkAction(action admin.Action, from outbox.State) {
 func (r *storeRig[Tx]) passHotKeys() {
 	const keys, each = 4, 100
 	lease := r.acquireLimited()
-	var heads []relay.Outcome
+	var heads []storage.Outcome
 	for k := range keys {
 		r.enqueue(messages(fmt.Sprint("hot", k), numbered(each)...)...)
 		got := r.take(lease, each)
@@ -116,7 +117,7 @@ func (r *storeRig[Tx]) passHotKeys() {
 		r.settle(lease, sent(r.receive(lease, parkedLimit)...)...)
 	}
 	r.settle(lease, sent(due[keys])...)
-	r.overtakes(lease, "follower", new([]relay.Delivery))
+	r.overtakes(lease, "follower", new([]storage.Delivery))
 }
 
 func (r *storeRig[Tx]) passInheritedHotKeys() {
@@ -125,7 +126,7 @@ func (r *storeRig[Tx]) passInheritedHotKeys() {
 	holdKey := func(key string, names ...string) {
 		r.enqueue(messages(key, names...)...)
 		got := r.take(lease, len(names))
-		r.settle(lease, append(as(outbox.StateFailed, got[0]), blocked(got[1:]...)...)...)
+		r.settle(lease, append(as(stored.StateFailed, got[0]), blocked(got[1:]...)...)...)
 	}
 	for k := range keys {
 		holdKey(fmt.Sprint("hot", k), numbered(each)...)
@@ -154,7 +155,7 @@ func (r *storeRig[Tx]) interleaveTopics() {
 			r.tb.Fatalf("the cursor has %d ranges, want 2 to 12", n)
 		}
 		if r.h.Admin != nil {
-			listed := r.list(admin.Filter{States: []outbox.State{outbox.StatePending}}, n)
+			listed := r.list(admin.Filter{States: []stored.State{stored.StatePending}}, n)
 			if counted := r.routeStatus("route").Pending; counted != int64(len(want)) || len(listed) != len(want) {
 				r.tb.Fatalf("%d messages are pending and %d are listed, want %d", counted, len(listed), len(want))
 			}
@@ -178,7 +179,7 @@ func (r *storeRig[Tx]) listParked() {
 	if !lister.HadParked() {
 		r.tb.Fatal("the lease does not know that messages are parked")
 	}
-	want := func(state outbox.State, after int64, limit int, want ...contract.ParkedRow) {
+	want := func(state stored.State, after int64, limit int, want ...contract.ParkedRow) {
 		r.tb.Helper()
 		rows, err := lister.ListParked(r.ctx, string(state), after, limit)
 		r.ok("list", err)
@@ -191,8 +192,8 @@ func (r *storeRig[Tx]) listParked() {
 	}
 	headRow := contract.ParkedRow{Seq: got[0].Seq, Arrival: 1, Key: "k", Closes: true, Error: head.Error}
 	keylessRow := contract.ParkedRow{Seq: got[2].Seq, Arrival: 1, Error: keyless.Error}
-	want(outbox.StatePending, 0, 10, headRow, keylessRow)
-	want(outbox.StatePending, 0, 1, headRow)
-	want(outbox.StatePending, headRow.Seq, 10, keylessRow)
-	want(outbox.StateBlocked, 0, 10, contract.ParkedRow{Seq: got[1].Seq, Arrival: 1, Key: "k", Closes: true})
+	want(stored.StatePending, 0, 10, headRow, keylessRow)
+	want(stored.StatePending, 0, 1, headRow)
+	want(stored.StatePending, headRow.Seq, 10, keylessRow)
+	want(stored.StateBlocked, 0, 10, contract.ParkedRow{Seq: got[1].Seq, Arrival: 1, Key: "k", Closes: true})
 }

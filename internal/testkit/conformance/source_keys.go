@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // keyOrderTests test that a waiting message makes the later messages of its key wait.
@@ -20,7 +20,7 @@ func keyOrderTests[Tx any]() []storeTest[Tx] {
 		{name: "parked as pending a message spends no attempt, and its key waits", run: func(r *storeRig[Tx]) {
 			lease := r.parkHead(3, pendSoon)
 			head := r.expect(lease, "m1")
-			if d := head[0]; !d.Parked || d.State != outbox.StatePending || d.Attempts != 0 {
+			if d := head[0]; !d.Parked || d.State != stored.StatePending || d.Attempts != 0 {
 				r.tb.Fatalf("it came as state %q, parked %v, %d attempts", d.State, d.Parked, d.Attempts)
 			}
 			r.settle(lease, pending(head[0], time.Hour))
@@ -175,14 +175,14 @@ func keyOrderTests[Tx any]() []storeTest[Tx] {
 }
 
 // These functions are outcomes of the first message for parkHead.
-func retryNow(d relay.Delivery) relay.Outcome  { return retrying(d, 0) }
-func retryHour(d relay.Delivery) relay.Outcome { return retrying(d, time.Hour) }
-func pendSoon(d relay.Delivery) relay.Outcome  { return pending(d, 5*time.Millisecond) }
-func failHead(d relay.Delivery) relay.Outcome  { return failed(d) }
+func retryNow(d storage.Delivery) storage.Outcome  { return retrying(d, 0) }
+func retryHour(d storage.Delivery) storage.Outcome { return retrying(d, time.Hour) }
+func pendSoon(d storage.Delivery) storage.Outcome  { return pending(d, 5*time.Millisecond) }
+func failHead(d storage.Delivery) storage.Outcome  { return failed(d) }
 
 // parkHead enqueues m1 to mn with the key "k" and receives them. It settles the first one with
 // head, and the others as blocked.
-func (r *storeRig[Tx]) parkHead(n int, head func(relay.Delivery) relay.Outcome, edit ...func(*relay.Claim)) relay.Lease {
+func (r *storeRig[Tx]) parkHead(n int, head func(storage.Delivery) storage.Outcome, edit ...func(*storage.Claim)) storage.Lease {
 	r.tb.Helper()
 	lease, _ := r.parkHeadOf(n, head, edit...)
 	return lease
@@ -196,7 +196,7 @@ func refusedTwice[Tx any](r *storeRig[Tx]) {
 	var arrived []string
 	refusals, closed := 0, false
 	for len(arrived) < 5 {
-		var outcomes []relay.Outcome
+		var outcomes []storage.Outcome
 		for _, d := range r.receive(lease, 10) {
 			switch {
 			case closed && !(d.Parked && d.Attempts > 0):

@@ -3,18 +3,18 @@ package conformance
 import (
 	"context"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // parkedTests test that a parked message stays unchanged and comes back when it is due.
 func parkedTests[Tx any]() []storeTest[Tx] {
-	same := func(r *storeRig[Tx], got relay.Delivery, want relay.Delivery, attempts int) {
+	same := func(r *storeRig[Tx], got storage.Delivery, want storage.Delivery, attempts int) {
 		r.tb.Helper()
 		if diff := differ(want.Message, got.Message); diff != "" {
 			r.tb.Fatalf("a parked message came back changed:\n%s", diff)
 		}
-		if !got.Parked || got.State != outbox.StatePending || got.Attempts != attempts || got.Seq != want.Seq {
+		if !got.Parked || got.State != stored.StatePending || got.Attempts != attempts || got.Seq != want.Seq {
 			r.tb.Fatalf("it came as state %q, parked %v, %d attempts, number %d; want pending, parked, %d, %d",
 				got.State, got.Parked, got.Attempts, got.Seq, attempts, want.Seq)
 		}
@@ -52,10 +52,10 @@ func parkedTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(messages("", numbered(6)...)...)
 			lease := r.acquire()
 			got := r.expect(lease, numbered(6)...)
-			r.settle(lease, failed(got[0]), as(outbox.StateExpired, got[1])[0], sent(got[2])[0],
+			r.settle(lease, failed(got[0]), as(stored.StateExpired, got[1])[0], sent(got[2])[0],
 				retrying(got[3], 0), retrying(got[4], 0), retrying(got[5], 0))
 			parked := r.take(lease, 3)
-			r.settle(lease, failed(parked[0]), as(outbox.StateExpired, parked[1])[0], sent(parked[2])[0])
+			r.settle(lease, failed(parked[0]), as(stored.StateExpired, parked[1])[0], sent(parked[2])[0])
 			r.quiet(lease)
 			fresh := r.acquire()
 			r.closedKeys(fresh, nil)
@@ -83,7 +83,7 @@ func parkedTests[Tx any]() []storeTest[Tx] {
 			got := r.expect(lease, "a", "b")
 			ctx, cancel := context.WithCancel(r.ctx)
 			cancel()
-			if err := lease.Settle(ctx, []relay.Outcome{retrying(got[0], 0), sent(got[1])[0]}); err == nil {
+			if err := lease.Settle(ctx, []storage.Outcome{retrying(got[0], 0), sent(got[1])[0]}); err == nil {
 				r.tb.Fatalf("Settle with a cancelled context succeeded")
 			}
 			fresh := r.acquire()

@@ -22,19 +22,19 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Harness is one new, empty store, with everything that the suites need to write to it. Tx is
 // the transaction type of applications that use the store.
 type Harness[Tx any] struct {
 	// Store is the store under test.
-	Store relay.Store
+	Store storage.Store
 	// Second opens the same data again, as another process would. It is nil if the data exists
 	// only in this process. Then the tests use Store for both.
-	Second func(t testing.TB) relay.Store
+	Second func(t testing.TB) storage.Store
 	// Inserter writes to the store. If it is also an outbox.KeyLocker, the suites test that,
 	// too.
 	Inserter outbox.Inserter[Tx]
@@ -64,7 +64,7 @@ type Harness[Tx any] struct {
 // with t. Several tests may call it at the same time.
 type Factory[Tx any] func(t testing.TB, shards int) Harness[Tx]
 
-// Store tests implementations of relay.Store: transactions that enqueue, shards, leases, fencing,
+// Store tests implementations of storage.Store: transactions that enqueue, shards, leases, fencing,
 // routes, and the state after a lease was taken over. It includes Enqueue and Schedules. It also
 // includes Source, since every Lease must pass that.
 func Store[Tx any](t *testing.T, factory Factory[Tx]) {

@@ -3,19 +3,19 @@ package conformance
 import (
 	"time"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // deathTests test the state that a message leaves behind if it crashes its relay.
 func deathTests[Tx any]() []storeTest[Tx] {
-	deaths := func(r *storeRig[Tx], lease relay.Lease, want int) {
+	deaths := func(r *storeRig[Tx], lease storage.Lease, want int) {
 		r.tb.Helper()
 		if got := lease.Deaths(); got != want {
 			r.tb.Fatalf("%d deaths, want %d", got, want)
 		}
 	}
-	again := func(r *storeRig[Tx], ds []relay.Delivery, want ...bool) {
+	again := func(r *storeRig[Tx], ds []storage.Delivery, want ...bool) {
 		r.tb.Helper()
 		for i, d := range ds {
 			if d.Again != want[i] {
@@ -36,13 +36,13 @@ func deathTests[Tx any]() []storeTest[Tx] {
 			deaths(r, r.acquire(), 0)
 		}},
 		{name: "but for those of who asks and is alive", run: func(r *storeRig[Tx]) {
-			alive := func(c *relay.Claim) { c.Alive = true }
+			alive := func(c *storage.Claim) { c.Alive = true }
 			r.acquire()
 			deaths(r, r.acquire(alive), 0)
 			deaths(r, r.acquire(), 1)
 			deaths(r, r.acquire(alive), 1)
 			r.close(r.acquire())
-			deaths(r, r.acquire(func(c *relay.Claim) { c.Owner, c.TTL = "another", time.Millisecond }), 0)
+			deaths(r, r.acquire(func(c *storage.Claim) { c.Owner, c.TTL = "another", time.Millisecond }), 0)
 			time.Sleep(5 * time.Millisecond)
 			deaths(r, r.acquire(alive), 1)
 		}},
@@ -89,7 +89,7 @@ func deathTests[Tx any]() []storeTest[Tx] {
 			r.settle(lease, kept(retrying(got[0], 0)), blocked(got[1])[0])
 			r.quiet(lease) // the message is in flight
 			inHand := got[0]
-			inHand.Parked, inHand.Place = true, relay.PlaceKept
+			inHand.Parked, inHand.Place = true, storage.PlaceKept
 			r.settle(lease, kept(pending(inHand, time.Microsecond)))
 			r.quiet(lease)
 			r.settle(lease, kept(retrying(inHand, 0)))
@@ -97,7 +97,7 @@ func deathTests[Tx any]() []storeTest[Tx] {
 			fresh := r.acquireFrom(r.second())
 			r.closedKeys(fresh, map[string]int{"k": 2})
 			m1 := r.expect(fresh, "m1")
-			if m1[0].Attempts != 1 || m1[0].Place != relay.PlaceKept {
+			if m1[0].Attempts != 1 || m1[0].Place != storage.PlaceKept {
 				r.tb.Fatalf("after the death it has %d attempts, place %d", m1[0].Attempts, m1[0].Place)
 			}
 			r.settle(fresh, kept(retrying(m1[0], 0)))
@@ -110,9 +110,9 @@ func deathTests[Tx any]() []storeTest[Tx] {
 }
 
 // kept returns the outcome with Kept set: the message stays in flight.
-func kept(o relay.Outcome) relay.Outcome {
+func kept(o storage.Outcome) storage.Outcome {
 	o.Kept = true
-	if o.State == outbox.StatePending {
+	if o.State == stored.StatePending {
 		o.Attempts = o.Delivery.Attempts
 	}
 	return o

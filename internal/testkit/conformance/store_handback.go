@@ -8,12 +8,13 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // handBack does it twice, as after a lost response, and releases the shard.
-func (f *callFixture[Tx]) handBack(outcomes ...relay.Outcome) {
+func (f *callFixture[Tx]) handBack(outcomes ...storage.Outcome) {
 	f.tb.Helper()
 	f.ok("hand back", f.first.HandBack(f.ctx, outcomes))
 	f.ok("hand back again", f.first.HandBack(f.ctx, outcomes))
@@ -41,13 +42,13 @@ func (f *callFixture[Tx]) testHandBackOfResults() {
 	holder := f.holder()
 	f.closedKeys(holder, map[string]int{"k": 1})
 	f.quiet(holder)
-	f.standing(outbox.StateSent)
+	f.standing(stored.StateSent)
 }
 
 func (f *callFixture[Tx]) testHandBackOfDiscardedFailure() {
 	f.applies(admin.Discard, true)
 	f.handBack(retrying(f.m1, time.Millisecond))
-	f.standing(outbox.StateDiscarded)
+	f.standing(stored.StateDiscarded)
 	f.expect(f.holder(), "m2")
 }
 
@@ -58,7 +59,7 @@ func (f *callFixture[Tx]) testHandBackOfErasedCall() {
 	f.handBack(f.leased(time.Hour))
 	f.renews()
 	f.closedKeys(f.holder(), map[string]int{})
-	f.standing(outbox.StateDiscarded)
+	f.standing(stored.StateDiscarded)
 }
 
 func (f *callFixture[Tx]) testHandBackBesideLateCommit() {
@@ -92,12 +93,12 @@ func (f *callFixture[Tx]) testHandBackOfReissuedNumber() {
 }
 
 func (f *callFixture[Tx]) testHandBackKeepsLaterActions() {
-	results := []relay.Outcome{sent(f.m1)[0], failed(f.m2)}
+	results := []storage.Outcome{sent(f.m1)[0], failed(f.m2)}
 	f.settle(f.lease, results...)
 	f.operate(admin.Operation{Action: admin.Replay, Route: "route", Seqs: []int64{f.m1.Seq}})
 	f.operate(admin.Operation{Action: admin.Retry, Route: "route", Seqs: []int64{f.m2.Seq}})
 	f.handBack(results...)
-	if items := f.list(admin.Filter{States: []outbox.State{outbox.StatePending, outbox.StateRetrying}}, 10); len(items) != 2 {
+	if items := f.list(admin.Filter{States: []stored.State{stored.StatePending, stored.StateRetrying}}, 10); len(items) != 2 {
 		f.tb.Fatalf("%d of the replay and the retry are left", len(items))
 	}
 }
@@ -107,7 +108,7 @@ func (f *callFixture[Tx]) testHandBackListsAnAttemptOnce() {
 	o.Class = outbox.ClassRetryable.String()
 	f.settle(f.lease, o)
 	f.handBack(o)
-	if s := f.standing(outbox.StateRetrying); s.Attempts != 1 {
+	if s := f.standing(stored.StateRetrying); s.Attempts != 1 {
 		f.tb.Errorf("m1 is %+v", s)
 	}
 	history, err := f.h.Admin.History(f.ctx, admin.Place{Seq: f.m1.Seq}, f.m1.Message.ID)
@@ -121,7 +122,7 @@ func (f *callFixture[Tx]) testHandBackAfterTakeover() {
 	f.close(f.lease)
 	holder := f.holder()
 	f.applies(admin.Discard, true)
-	if err := f.first.HandBack(f.ctx, sent(f.m2)); !errors.Is(err, relay.ErrFenced) {
+	if err := f.first.HandBack(f.ctx, sent(f.m2)); !errors.Is(err, storage.ErrFenced) {
 		f.tb.Fatalf("a hand-back after a takeover: %v", err)
 	}
 	f.close(f.lease)

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // leaseTests test that one relay at a time has the lease, and that a relay without the lease
@@ -50,7 +50,7 @@ func leaseTests[Tx any]() []storeTest[Tx] {
 			r.fenced(first)
 		}},
 		{name: "its deadline counts from before the renewal", run: func(r *storeRig[Tx]) {
-			check := func(what string, lease relay.Lease, before, after time.Time) {
+			check := func(what string, lease storage.Lease, before, after time.Time) {
 				if d := lease.Deadline(); d.Before(before.Add(time.Minute)) || d.After(after.Add(time.Minute)) {
 					r.tb.Fatalf("%s: deadline %v, want between %v and %v", what, d, before.Add(time.Minute), after.Add(time.Minute))
 				}
@@ -68,7 +68,7 @@ func leaseTests[Tx any]() []storeTest[Tx] {
 			lease, other := r.acquire(owner("one"), ttl(short)), r.second()
 			for end := time.Now().Add(short * 3 / 2); time.Now().Before(end); {
 				r.settle(lease)
-				if _, err := other.Acquire(r.ctx, claim(owner("two"))); errors.Is(err, relay.ErrHeld) {
+				if _, err := other.Acquire(r.ctx, claim(owner("two"))); errors.Is(err, storage.ErrHeld) {
 					continue
 				} else if time.Now().Before(lease.Deadline()) {
 					r.tb.Fatalf("Acquire of a renewed lease: %v, want ErrHeld", err)
@@ -111,7 +111,7 @@ func leaseTests[Tx any]() []storeTest[Tx] {
 		{name: "one of many wins", run: func(r *storeRig[Tx]) {
 			const rivals = 6
 			var (
-				won  = make(chan relay.Lease, rivals)
+				won  = make(chan storage.Lease, rivals)
 				lost = make(chan error, rivals)
 				done sync.WaitGroup
 			)
@@ -135,13 +135,13 @@ func leaseTests[Tx any]() []storeTest[Tx] {
 				r.close(lease)
 			}
 			for err := range lost {
-				if !errors.Is(err, relay.ErrHeld) {
+				if !errors.Is(err, storage.ErrHeld) {
 					r.tb.Errorf("a rival failed with %v, want ErrHeld", err)
 				}
 			}
 		}},
 		{name: "a wrong claim is refused", run: func(r *storeRig[Tx]) {
-			for what, edit := range map[string]func(*relay.Claim){
+			for what, edit := range map[string]func(*storage.Claim){
 				"a shard that does not exist": shard(1),
 				"a negative shard":            shard(-1),
 				"no route":                    route(""),
@@ -153,7 +153,7 @@ func leaseTests[Tx any]() []storeTest[Tx] {
 				if err == nil {
 					r.close(lease)
 				}
-				if err == nil || errors.Is(err, relay.ErrHeld) {
+				if err == nil || errors.Is(err, storage.ErrHeld) {
 					r.tb.Errorf("a claim with %s: %v, want an error that says so", what, err)
 				}
 			}
@@ -163,7 +163,7 @@ func leaseTests[Tx any]() []storeTest[Tx] {
 }
 
 // takeOver acquires the lease as soon as possible.
-func (r *storeRig[Tx]) takeOver(edit ...func(*relay.Claim)) relay.Lease {
+func (r *storeRig[Tx]) takeOver(edit ...func(*storage.Claim)) storage.Lease {
 	r.tb.Helper()
 	for end := time.Now().Add(patience); ; {
 		lease, err := r.h.Store.Acquire(r.ctx, claim(edit...))
@@ -171,7 +171,7 @@ func (r *storeRig[Tx]) takeOver(edit ...func(*relay.Claim)) relay.Lease {
 			r.t.Cleanup(func() { _ = lease.Close(r.ctx) })
 			return lease
 		}
-		if !errors.Is(err, relay.ErrHeld) {
+		if !errors.Is(err, storage.ErrHeld) {
 			r.ok("acquire", err)
 		}
 		if time.Now().After(end) {
@@ -190,16 +190,16 @@ func lostLease[Tx any](r *storeRig[Tx]) {
 	a := r.expect(old, "a")[0]
 	fresh := r.acquire(owner("one"))
 
-	for _, outcome := range []relay.Outcome{
+	for _, outcome := range []storage.Outcome{
 		sent(a)[0], retrying(a, time.Hour), failed(a), returned(a)[0],
 		sent(got[2])[0], retrying(got[3], 0), failed(got[4]),
-		as(outbox.StateExpired, got[2])[0], as(outbox.StateScheduled, got[3])[0],
+		as(stored.StateExpired, got[2])[0], as(stored.StateScheduled, got[3])[0],
 	} {
 		r.fenced(old, outcome)
 	}
 	r.fenced(old)
 	again := r.take(fresh, 4)
-	slices.SortFunc(again, func(a, b relay.Delivery) int { return int(a.Seq - b.Seq) })
+	slices.SortFunc(again, func(a, b storage.Delivery) int { return int(a.Seq - b.Seq) })
 	if want := []string{"a", "c", "d", "e"}; !slices.Equal(names(again), want) {
 		r.tb.Fatalf("after a lost lease's settles the new one received %v, want %v", names(again), want)
 	}

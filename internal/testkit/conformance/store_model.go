@@ -10,6 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -44,7 +46,7 @@ type modelMessage struct {
 	arrival   int64 // arrival number of the latest delivery from the parked set; 0: unknown
 
 	// These fields are valid only while the message is parked.
-	state    outbox.State
+	state    stored.State
 	closes   bool // the lease counts the message among those that block its key
 	changed  bool // an operator has settled the message, and the lease does not know it yet
 	due      bool // pending, retrying or scheduled, and the time has come
@@ -54,7 +56,7 @@ type modelMessage struct {
 	// These fields are valid for the current lease.
 	handed, returned bool
 	parkedWhenHanded bool
-	delivery         relay.Delivery
+	delivery         storage.Delivery
 }
 
 // modelRun is one random history. It has a route and a topic of its own, and the model's state
@@ -65,7 +67,7 @@ type modelRun[Tx any] struct {
 	topic, route string
 	count        int
 
-	lease  relay.Lease
+	lease  storage.Lease
 	hold   bool
 	log    []*modelMessage // not settled, ordered by number
 	sent   []*modelMessage // settled and not parked
@@ -76,14 +78,14 @@ type modelRun[Tx any] struct {
 // open acquires the lease and compares its state with the model.
 func (m *modelRun[Tx]) open(hold bool) {
 	m.hold = hold
-	lease, err := m.h.Store.Acquire(m.ctx, claim(route(m.route), topics(m.topic), start(relay.StartNow), func(c *relay.Claim) { c.Hold = hold }))
+	lease, err := m.h.Store.Acquire(m.ctx, claim(route(m.route), topics(m.topic), start(relay.StartNow), func(c *storage.Claim) { c.Hold = hold }))
 	m.ok("acquire", err)
 	m.lease = lease
 	m.out = nil
 	closed := map[string]int{}
 	for _, x := range m.parked {
 		x.handed, x.returned = false, false
-		if !hold && x.state == outbox.StateFailed {
+		if !hold && x.state == stored.StateFailed {
 			x.closes, x.changed = false, false
 		}
 		if x.closes {
@@ -98,18 +100,18 @@ func (m *modelRun[Tx]) open(hold bool) {
 
 // closing reports whether a parked message blocks the later messages of its key.
 func (x *modelMessage) closing() bool {
-	return x.closes && x.state != outbox.StateBlocked && !x.changed
+	return x.closes && x.state != stored.StateBlocked && !x.changed
 }
 
 // place returns the place of a parked message in its key's order.
-func (x *modelMessage) place() relay.Place {
+func (x *modelMessage) place() storage.Place {
 	switch {
 	case x.closes:
-		return relay.PlaceKept
-	case x.state == outbox.StateScheduled:
-		return relay.PlaceNext
+		return storage.PlaceKept
+	case x.state == stored.StateScheduled:
+		return storage.PlaceNext
 	default:
-		return relay.PlaceNone
+		return storage.PlaceNone
 	}
 }
 
@@ -132,7 +134,7 @@ func (m *modelRun[Tx]) available() (next *modelMessage, parked []*modelMessage) 
 		case x.handed:
 		case x.due || x.changed:
 			parked = append(parked, x)
-		case x.state == outbox.StateBlocked && (x.key == "" || !shut[x.key] && !waits[x.key]):
+		case x.state == stored.StateBlocked && (x.key == "" || !shut[x.key] && !waits[x.key]):
 			waits[x.key] = true
 			parked = append(parked, x)
 		}
@@ -178,10 +180,10 @@ func (m *modelRun[Tx]) receiveSome(t *rapid.T) {
 }
 
 // handedOut checks one delivery against the model.
-func (m *modelRun[Tx]) handedOut(d relay.Delivery) {
+func (m *modelRun[Tx]) handedOut(d storage.Delivery) {
 	next, parked := m.available()
 	var x *modelMessage
-	state, place := outbox.StatePending, relay.PlaceNext
+	state, place := stored.StatePending, storage.PlaceNext
 	if d.Parked {
 		if i := slices.IndexFunc(parked, func(x *modelMessage) bool { return x.name == d.Message.Type }); i >= 0 {
 			x = parked[i]
@@ -193,7 +195,7 @@ func (m *modelRun[Tx]) handedOut(d relay.Delivery) {
 	} else if next != nil && next.name == d.Message.Type {
 		x = next
 		if x.far {
-			state = outbox.StateScheduled
+			state = stored.StateScheduled
 		}
 	}
 	if x == nil {
@@ -215,7 +217,7 @@ func (m *modelRun[Tx]) handedOut(d relay.Delivery) {
 
 // checkArrival checks that the arrival numbers of a key's parked messages follow the key's
 // order.
-func (m *modelRun[Tx]) checkArrival(x *modelMessage, d relay.Delivery) {
+func (m *modelRun[Tx]) checkArrival(x *modelMessage, d storage.Delivery) {
 	if d.Parked != (d.Arrival > 0) {
 		m.t.Fatalf("%s came with arrival number %d", x.name, d.Arrival)
 	}
@@ -235,7 +237,7 @@ func (m *modelRun[Tx]) checkArrival(x *modelMessage, d relay.Delivery) {
 // settleSome settles some messages with random outcomes that a relay could choose. It keeps the
 // order within a key, and blocks messages behind parked ones.
 func (m *modelRun[Tx]) settleSome(t *rapid.T) {
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	waits := map[string]bool{}
 	for _, x := range slices.Clone(m.out) {
 		if x.key != "" && waits[x.key] || rapid.IntRange(0, 3).Draw(t, "leave") == 0 {
@@ -250,11 +252,11 @@ func (m *modelRun[Tx]) settleSome(t *rapid.T) {
 }
 
 // draw chooses an outcome for a message in flight.
-func (m *modelRun[Tx]) draw(t *rapid.T, x *modelMessage) relay.Outcome {
+func (m *modelRun[Tx]) draw(t *rapid.T, x *modelMessage) storage.Outcome {
 	switch {
 	case m.wasReturned(x.key):
 		return returned(x.delivery)[0]
-	case x.delivery.State != outbox.StatePending:
+	case x.delivery.State != stored.StatePending:
 		return as(x.delivery.State, x.delivery)[0]
 	case m.behind(x):
 		return blocked(x.delivery)[0]
@@ -283,7 +285,7 @@ func (m *modelRun[Tx]) wasReturned(key string) bool {
 
 // behind reports whether an earlier message of the same key is parked.
 func (m *modelRun[Tx]) behind(x *modelMessage) bool {
-	if x.key == "" || x.delivery.Place == relay.PlaceNone {
+	if x.key == "" || x.delivery.Place == storage.PlaceNone {
 		return false
 	}
 	for _, p := range m.parked {
@@ -298,7 +300,7 @@ func (m *modelRun[Tx]) behind(x *modelMessage) bool {
 }
 
 // record applies an outcome to the model.
-func (m *modelRun[Tx]) record(x *modelMessage, o relay.Outcome) {
+func (m *modelRun[Tx]) record(x *modelMessage, o storage.Outcome) {
 	m.out = without(m.out, x)
 	if o.Returned() {
 		x.returned = true
@@ -310,7 +312,7 @@ func (m *modelRun[Tx]) record(x *modelMessage, o relay.Outcome) {
 	x.handed = false
 	closes := o.Closes(m.hold)
 	switch {
-	case o.State == outbox.StateSent:
+	case o.State == stored.StateSent:
 		m.parked = without(m.parked, x)
 		m.sent = append(m.sent, x)
 		x.arrival = 0
@@ -318,17 +320,17 @@ func (m *modelRun[Tx]) record(x *modelMessage, o relay.Outcome) {
 	case x.delivery.Changed():
 		x.closes, x.changed = false, false
 		return
-	case x.parkedWhenHanded && x.state == outbox.StateDiscarded:
+	case x.parkedWhenHanded && x.state == stored.StateDiscarded:
 		x.closes, x.changed, x.attempts = closes, closes, o.Attempts
 		return
 	case !slices.Contains(m.parked, x):
 		m.parked = append(m.parked, x)
-	case x.state == outbox.StateScheduled && (o.State == outbox.StateBlocked || o.State == outbox.StatePending):
+	case x.state == stored.StateScheduled && (o.State == stored.StateBlocked || o.State == stored.StatePending):
 		m.parked = append(without(m.parked, x), x) // the message takes its place in the order now
 		x.arrival = 0
 	}
 	x.state, x.closes, x.attempts = o.State, closes, o.Attempts
-	x.due = o.RetryAfter < time.Hour && (o.State == outbox.StateRetrying || o.State == outbox.StatePending)
+	x.due = o.RetryAfter < time.Hour && (o.State == stored.StateRetrying || o.State == stored.StatePending)
 }
 
 // handOver closes the lease and acquires the next one.
@@ -340,7 +342,7 @@ func (m *modelRun[Tx]) handOver(t *rapid.T) {
 // fence takes the lease over without closing it, as after a crash. It then checks that the old
 // lease can settle nothing.
 func (m *modelRun[Tx]) fence(t *rapid.T) {
-	old, attempt := m.lease, []relay.Outcome(nil)
+	old, attempt := m.lease, []storage.Outcome(nil)
 	for _, x := range m.out {
 		attempt = append(attempt, m.draw(t, x))
 	}
@@ -361,10 +363,10 @@ func (m *modelRun[Tx]) drainAll() {
 		for _, d := range m.receive(m.lease, 10) {
 			m.handedOut(d)
 		}
-		var outcomes []relay.Outcome
+		var outcomes []storage.Outcome
 		for _, x := range slices.Clone(m.out) {
 			o := sent(x.delivery)[0]
-			if x.delivery.State != outbox.StatePending {
+			if x.delivery.State != stored.StatePending {
 				o = as(x.delivery.State, x.delivery)[0]
 			} else if m.behind(x) {
 				o = blocked(x.delivery)[0]
@@ -376,7 +378,7 @@ func (m *modelRun[Tx]) drainAll() {
 	}
 	m.quietFor(m.lease, 5*time.Millisecond)
 	for _, x := range m.parked {
-		if x.due || x.changed || x.state == outbox.StateBlocked && !slices.ContainsFunc(m.parked, func(y *modelMessage) bool { return y.key == x.key && y.closing() }) {
+		if x.due || x.changed || x.state == stored.StateBlocked && !slices.ContainsFunc(m.parked, func(y *modelMessage) bool { return y.key == x.key && y.closing() }) {
 			m.t.Fatalf("%s of key %q is stuck as %s", x.name, x.key, x.state)
 		}
 	}
@@ -414,19 +416,19 @@ func (m *modelRun[Tx]) operateSome(t *rapid.T) {
 func (m *modelRun[Tx]) change(x *modelMessage, action admin.Action) bool {
 	parked := slices.Contains(m.parked, x)
 	switch {
-	case action == admin.Discard && parked && x.state != outbox.StateDiscarded:
-		x.state, x.due, x.changed = outbox.StateDiscarded, false, x.closes
-	case action == admin.Release && parked && x.state == outbox.StateFailed && x.closing():
+	case action == admin.Discard && parked && x.state != stored.StateDiscarded:
+		x.state, x.due, x.changed = stored.StateDiscarded, false, x.closes
+	case action == admin.Release && parked && x.state == stored.StateFailed && x.closing():
 		x.changed = true
-	case action == admin.Retry && parked && x.state != outbox.StateBlocked:
-		if x.state != outbox.StateScheduled && x.state != outbox.StatePending {
-			x.state = outbox.StateRetrying
+	case action == admin.Retry && parked && x.state != stored.StateBlocked:
+		if x.state != stored.StateScheduled && x.state != stored.StatePending {
+			x.state = stored.StateRetrying
 		}
 		x.due, x.changed, x.attempts = true, false, 0
 	case action == admin.Replay && !parked:
 		m.sent = without(m.sent, x)
 		m.parked = append(m.parked, x)
-		x.state, x.closes, x.changed, x.due, x.attempts, x.replay = outbox.StatePending, false, false, true, 0, true
+		x.state, x.closes, x.changed, x.due, x.attempts, x.replay = stored.StatePending, false, false, true, 0, true
 	default:
 		return false
 	}

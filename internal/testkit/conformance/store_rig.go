@@ -11,6 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -55,7 +57,7 @@ func (r *storeRig[Tx]) ok(what string, err error) {
 }
 
 // second returns the store as another process sees it.
-func (r *storeRig[Tx]) second() relay.Store {
+func (r *storeRig[Tx]) second() storage.Store {
 	if r.h.Second == nil {
 		return r.h.Store
 	}
@@ -124,34 +126,34 @@ func (r *storeRig[Tx]) enqueue(msgs ...outbox.Message) {
 }
 
 // claim returns a complete claim for shard 0.
-func claim(edit ...func(*relay.Claim)) relay.Claim {
-	c := relay.Claim{Route: "route", Owner: "one", TTL: longTTL, Topics: []string{"**"}, Start: relay.StartBeginning}
+func claim(edit ...func(*storage.Claim)) storage.Claim {
+	c := storage.Claim{Route: "route", Owner: "one", TTL: longTTL, Topics: []string{"**"}, Start: relay.StartBeginning}
 	for _, e := range edit {
 		e(&c)
 	}
 	return c
 }
 
-func owner(name string) func(*relay.Claim)   { return func(c *relay.Claim) { c.Owner = name } }
-func route(name string) func(*relay.Claim)   { return func(c *relay.Claim) { c.Route = name } }
-func shard(n int) func(*relay.Claim)         { return func(c *relay.Claim) { c.Shard = n } }
-func ttl(d time.Duration) func(*relay.Claim) { return func(c *relay.Claim) { c.TTL = d } }
-func topics(patterns ...string) func(*relay.Claim) {
-	return func(c *relay.Claim) { c.Topics = patterns }
+func owner(name string) func(*storage.Claim)   { return func(c *storage.Claim) { c.Owner = name } }
+func route(name string) func(*storage.Claim)   { return func(c *storage.Claim) { c.Route = name } }
+func shard(n int) func(*storage.Claim)         { return func(c *storage.Claim) { c.Shard = n } }
+func ttl(d time.Duration) func(*storage.Claim) { return func(c *storage.Claim) { c.TTL = d } }
+func topics(patterns ...string) func(*storage.Claim) {
+	return func(c *storage.Claim) { c.Topics = patterns }
 }
-func start(s relay.Start) func(*relay.Claim) { return func(c *relay.Claim) { c.Start = s } }
-func hold(on bool) func(*relay.Claim)        { return func(c *relay.Claim) { c.Hold = on } }
-func remembers(d time.Duration) func(*relay.Claim) {
-	return func(c *relay.Claim) { c.InboxRetention = d }
+func start(s relay.Start) func(*storage.Claim) { return func(c *storage.Claim) { c.Start = s } }
+func hold(on bool) func(*storage.Claim)        { return func(c *storage.Claim) { c.Hold = on } }
+func remembers(d time.Duration) func(*storage.Claim) {
+	return func(c *storage.Claim) { c.InboxRetention = d }
 }
 
 // acquire acquires a lease. The end of the test closes it.
-func (r *storeRig[Tx]) acquire(edit ...func(*relay.Claim)) relay.Lease {
+func (r *storeRig[Tx]) acquire(edit ...func(*storage.Claim)) storage.Lease {
 	r.tb.Helper()
 	return r.acquireFrom(r.h.Store, edit...)
 }
 
-func (r *storeRig[Tx]) acquireFrom(store relay.Store, edit ...func(*relay.Claim)) relay.Lease {
+func (r *storeRig[Tx]) acquireFrom(store storage.Store, edit ...func(*storage.Claim)) storage.Lease {
 	r.tb.Helper()
 	lease, err := store.Acquire(r.ctx, claim(edit...))
 	r.ok("acquire", err)
@@ -159,13 +161,13 @@ func (r *storeRig[Tx]) acquireFrom(store relay.Store, edit ...func(*relay.Claim)
 	return lease
 }
 
-func (r *storeRig[Tx]) close(lease relay.Lease) {
+func (r *storeRig[Tx]) close(lease storage.Lease) {
 	r.tb.Helper()
 	r.ok("close the lease", lease.Close(r.ctx))
 }
 
 // receive calls Receive once. The call must return a message.
-func (r *storeRig[Tx]) receive(lease relay.Lease, max int) []relay.Delivery {
+func (r *storeRig[Tx]) receive(lease storage.Lease, max int) []storage.Delivery {
 	r.tb.Helper()
 	ctx, cancel := context.WithTimeout(r.ctx, patience)
 	defer cancel()
@@ -181,9 +183,9 @@ func (r *storeRig[Tx]) receive(lease relay.Lease, max int) []relay.Delivery {
 }
 
 // take receives until it has exactly n deliveries.
-func (r *storeRig[Tx]) take(lease relay.Lease, n int) []relay.Delivery {
+func (r *storeRig[Tx]) take(lease storage.Lease, n int) []storage.Delivery {
 	r.tb.Helper()
-	var got []relay.Delivery
+	var got []storage.Delivery
 	for len(got) < n {
 		got = append(got, r.receive(lease, n-len(got))...)
 	}
@@ -191,7 +193,7 @@ func (r *storeRig[Tx]) take(lease relay.Lease, n int) []relay.Delivery {
 }
 
 // expect receives deliveries with exactly these names, in this order.
-func (r *storeRig[Tx]) expect(lease relay.Lease, want ...string) []relay.Delivery {
+func (r *storeRig[Tx]) expect(lease storage.Lease, want ...string) []storage.Delivery {
 	r.tb.Helper()
 	got := r.take(lease, len(want))
 	if !slices.Equal(names(got), want) {
@@ -201,12 +203,12 @@ func (r *storeRig[Tx]) expect(lease relay.Lease, want ...string) []relay.Deliver
 }
 
 // quiet checks that the lease delivers nothing.
-func (r *storeRig[Tx]) quiet(lease relay.Lease) {
+func (r *storeRig[Tx]) quiet(lease storage.Lease) {
 	r.tb.Helper()
 	r.quietFor(lease, silence)
 }
 
-func (r *storeRig[Tx]) quietFor(lease relay.Lease, wait time.Duration) {
+func (r *storeRig[Tx]) quietFor(lease storage.Lease, wait time.Duration) {
 	r.tb.Helper()
 	ctx, cancel := context.WithTimeout(r.ctx, wait)
 	defer cancel()
@@ -219,7 +221,7 @@ func (r *storeRig[Tx]) quietFor(lease relay.Lease, wait time.Duration) {
 	}
 }
 
-func (r *storeRig[Tx]) settle(lease relay.Lease, outcomes ...relay.Outcome) {
+func (r *storeRig[Tx]) settle(lease storage.Lease, outcomes ...storage.Outcome) {
 	r.tb.Helper()
 	r.ok("settle", lease.Settle(r.ctx, outcomes))
 }
@@ -239,18 +241,18 @@ func (r *storeRig[Tx]) operate(op admin.Operation) []int64 {
 }
 
 // fenced checks that the store refuses to settle because the lease is lost.
-func (r *storeRig[Tx]) fenced(lease relay.Lease, outcomes ...relay.Outcome) {
+func (r *storeRig[Tx]) fenced(lease storage.Lease, outcomes ...storage.Outcome) {
 	r.tb.Helper()
-	if err := lease.Settle(r.ctx, outcomes); !errors.Is(err, relay.ErrFenced) {
+	if err := lease.Settle(r.ctx, outcomes); !errors.Is(err, storage.ErrFenced) {
 		r.tb.Fatalf("Settle on a lost lease: %v, want ErrFenced", err)
 	}
 }
 
 // held checks that the store refuses the claim because another owner has the lease.
-func (r *storeRig[Tx]) held(store relay.Store, edit ...func(*relay.Claim)) {
+func (r *storeRig[Tx]) held(store storage.Store, edit ...func(*storage.Claim)) {
 	r.tb.Helper()
 	lease, err := store.Acquire(r.ctx, claim(edit...))
-	if !errors.Is(err, relay.ErrHeld) {
+	if !errors.Is(err, storage.ErrHeld) {
 		if lease != nil {
 			_ = lease.Close(r.ctx)
 		}
@@ -259,7 +261,7 @@ func (r *storeRig[Tx]) held(store relay.Store, edit ...func(*relay.Claim)) {
 }
 
 // names returns the Types of the deliveries' messages.
-func names(ds []relay.Delivery) []string {
+func names(ds []storage.Delivery) []string {
 	out := make([]string, len(ds))
 	for i, d := range ds {
 		out[i] = d.Message.Type
@@ -267,35 +269,35 @@ func names(ds []relay.Delivery) []string {
 	return out
 }
 
-func sent(ds ...relay.Delivery) []relay.Outcome {
-	var out []relay.Outcome
+func sent(ds ...storage.Delivery) []storage.Outcome {
+	var out []storage.Outcome
 	for _, d := range ds {
-		out = append(out, relay.Outcome{Delivery: d, State: outbox.StateSent, Attempts: d.Attempts + 1, BrokerID: "b-" + d.Message.Type})
+		out = append(out, storage.Outcome{Delivery: d, State: stored.StateSent, Attempts: d.Attempts + 1, BrokerID: "b-" + d.Message.Type})
 	}
 	return out
 }
 
-func retrying(d relay.Delivery, after time.Duration) relay.Outcome {
-	return relay.Outcome{Delivery: d, State: outbox.StateRetrying, Attempts: d.Attempts + 1, RetryAfter: after, Error: "the broker refused it"}
+func retrying(d storage.Delivery, after time.Duration) storage.Outcome {
+	return storage.Outcome{Delivery: d, State: stored.StateRetrying, Attempts: d.Attempts + 1, RetryAfter: after, Error: "the broker refused it"}
 }
 
-func failed(d relay.Delivery) relay.Outcome {
-	return relay.Outcome{Delivery: d, State: outbox.StateFailed, Attempts: d.Attempts + 1, Error: "too large for the broker"}
+func failed(d storage.Delivery) storage.Outcome {
+	return storage.Outcome{Delivery: d, State: stored.StateFailed, Attempts: d.Attempts + 1, Error: "too large for the broker"}
 }
 
 // as settles messages without counting an attempt: as blocked, scheduled, expired or returned.
-func as(state outbox.State, ds ...relay.Delivery) []relay.Outcome {
-	var out []relay.Outcome
+func as(state stored.State, ds ...storage.Delivery) []storage.Outcome {
+	var out []storage.Outcome
 	for _, d := range ds {
-		out = append(out, relay.Outcome{Delivery: d, State: state, Attempts: d.Attempts})
+		out = append(out, storage.Outcome{Delivery: d, State: state, Attempts: d.Attempts})
 	}
 	return out
 }
 
 // pending parks a message without counting an attempt.
-func pending(d relay.Delivery, after time.Duration) relay.Outcome {
-	return relay.Outcome{Delivery: d, State: outbox.StatePending, Attempts: d.Attempts, RetryAfter: after, Error: "its destination is away"}
+func pending(d storage.Delivery, after time.Duration) storage.Outcome {
+	return storage.Outcome{Delivery: d, State: stored.StatePending, Attempts: d.Attempts, RetryAfter: after, Error: "its destination is away"}
 }
 
-func blocked(ds ...relay.Delivery) []relay.Outcome  { return as(outbox.StateBlocked, ds...) }
-func returned(ds ...relay.Delivery) []relay.Outcome { return as(outbox.StatePending, ds...) }
+func blocked(ds ...storage.Delivery) []storage.Outcome  { return as(stored.StateBlocked, ds...) }
+func returned(ds ...storage.Delivery) []storage.Outcome { return as(stored.StatePending, ds...) }

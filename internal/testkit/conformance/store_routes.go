@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -61,11 +63,11 @@ func routeTests[Tx any]() []storeTest[Tx] {
 			r.settle(lease, sent(r.expect(lease, "wanted", "late")[:1]...)...)
 			for _, tc := range []struct {
 				topics []string
-				want   relay.Passed
+				want   storage.Passed
 			}{
-				{[]string{"wanted"}, relay.Passed{}},
-				{[]string{"wanted", "other"}, relay.Passed{Topics: []string{"wanted"}, Messages: map[string]int64{"other": 3, "wanted": 1}}},
-				{[]string{"wanted", "other"}, relay.Passed{}},
+				{[]string{"wanted"}, storage.Passed{}},
+				{[]string{"wanted", "other"}, storage.Passed{Topics: []string{"wanted"}, Messages: map[string]int64{"other": 3, "wanted": 1}}},
+				{[]string{"wanted", "other"}, storage.Passed{}},
 			} {
 				r.close(lease)
 				lease = r.acquire(topics(tc.topics...))
@@ -166,7 +168,7 @@ func reloadTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(messages("", all...)...)
 			lease := r.acquire()
 			got := r.take(lease, len(all))
-			var outcomes []relay.Outcome
+			var outcomes []storage.Outcome
 			var want []string
 			for i, d := range got {
 				if i%3 == 0 {
@@ -200,7 +202,7 @@ func reloadTests[Tx any]() []storeTest[Tx] {
 			r.quiet(lease)
 			r.close(lease)
 			again := r.take(r.acquire(), 2)
-			slices.SortFunc(again, func(a, b relay.Delivery) int { return int(a.Seq - b.Seq) })
+			slices.SortFunc(again, func(a, b storage.Delivery) int { return int(a.Seq - b.Seq) })
 			if want := []string{"a", "b"}; !slices.Equal(names(again), want) || again[0].Attempts != 1 {
 				r.tb.Fatalf("received %v with %d attempts on the first, want %v with 1", names(again), again[0].Attempts, want)
 			}
@@ -210,7 +212,7 @@ func reloadTests[Tx any]() []storeTest[Tx] {
 }
 
 // closedKeys checks which keys the lease reports as closed.
-func (r *storeRig[Tx]) closedKeys(lease relay.Lease, want map[string]int) {
+func (r *storeRig[Tx]) closedKeys(lease storage.Lease, want map[string]int) {
 	r.tb.Helper()
 	got := lease.ClosedKeys()
 	ok := len(got) == len(want)
@@ -233,13 +235,13 @@ func closedKeysCounted[Tx any](r *storeRig[Tx]) {
 	r.closedKeys(lease, nil)
 	d := r.expect(lease, "r1", "r2", "r3", "f1", "free", "x", "s")
 	r.settle(lease, retrying(d[0], time.Hour), blocked(d[1])[0], blocked(d[2])[0], failed(d[3]),
-		retrying(d[4], time.Hour), sent(d[5])[0], as(outbox.StateScheduled, d[6])[0])
+		retrying(d[4], time.Hour), sent(d[5])[0], as(stored.StateScheduled, d[6])[0])
 	r.closedKeys(r.acquire(hold(true)), map[string]int{"retrying": 3, "failed": 1})
 	r.closedKeys(r.acquire(hold(false)), map[string]int{"retrying": 3})
 }
 
 // receiveWithin calls Receive once. done means that it returned nothing within the time.
-func (r *storeRig[Tx]) receiveWithin(lease relay.Lease, wait time.Duration) (got []relay.Delivery, done bool) {
+func (r *storeRig[Tx]) receiveWithin(lease storage.Lease, wait time.Duration) (got []storage.Delivery, done bool) {
 	r.tb.Helper()
 	ctx, cancel := context.WithTimeout(r.ctx, wait)
 	defer cancel()

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // shardTests test that a key always belongs to the same shard.
 func shardTests[Tx any]() []storeTest[Tx] {
 	return []storeTest[Tx]{
 		{name: "their number is fixed", shards: 3, run: func(r *storeRig[Tx]) {
-			for _, store := range []relay.Store{r.h.Store, r.second()} {
+			for _, store := range []storage.Store{r.h.Store, r.second()} {
 				n, err := store.Shards(r.ctx)
 				r.ok("shards", err)
 				if n != 3 {
@@ -74,9 +74,9 @@ func shardTests[Tx any]() []storeTest[Tx] {
 }
 
 // drain receives n messages from all shards together. It returns them by shard.
-func (r *storeRig[Tx]) drain(shards, n int) [][]relay.Delivery {
+func (r *storeRig[Tx]) drain(shards, n int) [][]storage.Delivery {
 	r.tb.Helper()
-	leases, all := make([]relay.Lease, shards), make([][]relay.Delivery, shards)
+	leases, all := make([]storage.Lease, shards), make([][]storage.Delivery, shards)
 	for s := range shards {
 		leases[s] = r.acquire(shard(s))
 	}

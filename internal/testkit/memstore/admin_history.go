@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // The limits that admin.History describes.
@@ -21,8 +21,8 @@ const (
 )
 
 // recordAttempt keeps the class of the outcome's error. An outcome without a class is no rejected attempt.
-func (p *parked) recordAttempt(o *relay.Outcome, now time.Time) {
-	if o.State != outbox.StateBlocked {
+func (p *parked) recordAttempt(o *storage.Outcome, now time.Time) {
+	if o.State != stored.StateBlocked {
 		p.class = o.Class
 	}
 	if o.Class == "" {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/unrouted"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // Scan returns the next messages of one shard of one route that match the filter. It implements
@@ -75,7 +75,7 @@ func (a *Admin) Tails(context.Context, int) (map[int]int64, error) {
 func (p *parked) standing() admin.Standing {
 	s := admin.Standing{
 		State: p.state, Attempts: p.attempts, Error: p.err, Class: p.class, ChangedAt: asStored(p.changedAt), Replay: p.message.Replay,
-		Holds: p.state == outbox.StateFailed && p.blocksParked(),
+		Holds: p.state == stored.StateFailed && p.blocksParked(),
 	}
 	switch {
 	case p.operatorSettled(): // it is due only to tell the relay what an operator did
@@ -92,7 +92,7 @@ func filterFunc(f admin.Filter) (func(*admin.Item) bool, error) {
 	takes := func(string) bool { return true }
 	if f.Topic != "" {
 		var err error
-		if takes, err = relay.Matcher([]string{f.Topic}); err != nil {
+		if takes, err = topics.Matcher([]string{f.Topic}); err != nil {
 			return nil, err
 		}
 	}

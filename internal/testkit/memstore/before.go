@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // begun reports whether the route has a cursor. The caller holds mu.
@@ -19,9 +20,9 @@ func (s *Store) begun(route string) bool {
 
 // Before returns the other routes that have already read messages with these topics, which the new
 // route would read again. It returns nothing if route has already started reading. It implements
-// relay.Store.
-func (s *Store) Before(_ context.Context, route string, topics []string) (all []relay.Predecessor, err error) {
-	match, err := relay.Matcher(topics)
+// storage.Store.
+func (s *Store) Before(_ context.Context, route string, patterns []string) (all []storage.Predecessor, err error) {
+	match, err := topics.Matcher(patterns)
 	if err != nil {
 		return nil, fmt.Errorf("memstore: %w", err)
 	}
@@ -31,7 +32,7 @@ func (s *Store) Before(_ context.Context, route string, topics []string) (all []
 		return nil, nil
 	}
 	for at, c := range s.cursors {
-		p := relay.Predecessor{Route: at.route}
+		p := storage.Predecessor{Route: at.route}
 		for _, r := range s.shards[at.shard][c.started:c.pos] {
 			if r.tx.state == txCommitted && match(r.message.Topic) && c.takesTopic(r.message.Topic) {
 				p.Messages++

@@ -4,11 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/handback"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // isInCall reports whether a call holds a lease on the row.
@@ -27,13 +26,13 @@ func (c *cursor) isInBatch(p *parked) bool {
 	return false
 }
 
-// HandBack implements relay.Lease. It does not order the keys, because the next lease does.
-func (l *lease) HandBack(_ context.Context, outcomes []relay.Outcome) error {
+// HandBack implements storage.Lease. It does not order the keys, because the next lease does.
+func (l *lease) HandBack(_ context.Context, outcomes []storage.Outcome) error {
 	s, c := l.store, l.cursor
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.token != l.token || l.closed {
-		return relay.ErrFenced
+		return storage.ErrFenced
 	}
 	rows := map[int64]handback.Row{}
 	for _, seq := range handback.Seqs(outcomes) {
@@ -54,7 +53,7 @@ func (l *lease) HandBack(_ context.Context, outcomes []relay.Outcome) error {
 	return nil
 }
 
-// RenewCalls implements relay.Lease.
+// RenewCalls implements storage.Lease.
 func (l *lease) RenewCalls(_ context.Context, marker string, seqs []int64) (held []int64, err error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
@@ -66,18 +65,18 @@ func (l *lease) RenewCalls(_ context.Context, marker string, seqs []int64) (held
 		if p.isInCall() {
 			l.cursor.setDue(p, time.Now().Add(l.claim.TTL))
 		}
-		if p.state == outbox.StateBlocked || (p.state == outbox.StatePending && p.isInCall()) {
+		if p.state == stored.StateBlocked || (p.state == stored.StatePending && p.isInCall()) {
 			held = append(held, seq)
 		}
 	}
 	return held, nil
 }
 
-// ServerChanged implements relay.Lease.
+// ServerChanged implements storage.Lease.
 func (*lease) ServerChanged(context.Context) (bool, error) { return false, nil }
 
-// EndCalls implements relay.Lease.
-func (l *lease) EndCalls(_ context.Context, marker string, outcomes []relay.Outcome) error {
+// EndCalls implements storage.Lease.
+func (l *lease) EndCalls(_ context.Context, marker string, outcomes []storage.Outcome) error {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	for i := range outcomes {
@@ -90,19 +89,19 @@ func (l *lease) EndCalls(_ context.Context, marker string, outcomes []relay.Outc
 	return nil
 }
 
-func (c *cursor) endCall(p *parked, o *relay.Outcome) {
+func (c *cursor) endCall(p *parked, o *storage.Outcome) {
 	switch {
-	case o.State == outbox.StateSent:
+	case o.State == stored.StateSent:
 		p.err = stored.CallSucceeded
-		if p.state != outbox.StateBlocked {
+		if p.state != stored.StateBlocked {
 			c.setState(p, p.state, p.closesKey, atOnce)
 		}
-	case p.state == outbox.StateBlocked:
+	case p.state == stored.StateBlocked:
 		p.err = o.Error
 	case !p.isInCall():
-	case p.state == outbox.StatePending:
+	case p.state == stored.StatePending:
 		c.setOutcome(p, o, p.closesKey, time.Now())
-		if o.State == outbox.StateFailed && p.closesKey && !o.Closes(c.hold) {
+		if o.State == stored.StateFailed && p.closesKey && !o.Closes(c.hold) {
 			c.setState(p, p.state, true, atOnce) // tells the holder, as an operator's release does
 		}
 	case o.Error != stored.CallCutOff: // it is discarded

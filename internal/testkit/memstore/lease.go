@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/dueorder"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/relay"
 )
 
 var errClosed = errors.New("memstore: the lease was closed")
@@ -51,11 +51,11 @@ type cursor struct {
 	lastArrival int64 // the last place that a parked message got
 }
 
-// lease implements relay.Lease. The Store's mutex guards its fields.
+// lease implements storage.Lease. The Store's mutex guards its fields.
 type lease struct {
 	store      *Store
 	cursor     *cursor
-	claim      relay.Claim
+	claim      storage.Claim
 	takesTopic func(topic string) bool
 	token      int64
 	closed     bool
@@ -67,7 +67,7 @@ type lease struct {
 	lastNumber int64 // of the shard when the lease was taken
 	finite     bool  // see contract.WithSingleRun
 	deaths     int
-	passed     relay.Passed
+	passed     storage.Passed
 	survived   bool
 	bytesLeft  int // of the page that Receive is collecting
 
@@ -82,9 +82,9 @@ type lease struct {
 	queue *dueorder.Queue // orders new and scheduled messages
 }
 
-// Acquire takes the lease on one shard of one route. The error is relay.ErrHeld if another owner
-// has the lease. It implements relay.Store.
-func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+// Acquire takes the lease on one shard of one route. The error is storage.ErrHeld if another owner
+// has the lease. It implements storage.Store.
+func (s *Store) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		s.cursors[key] = c
 	}
 	if c.owner != "" && c.owner != claim.Owner && now.Before(c.expires) {
-		return nil, relay.ErrHeld
+		return nil, storage.ErrHeld
 	}
 	c.token++
 	c.revoked = false
@@ -132,9 +132,9 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	return l, nil
 }
 
-func (s *Store) newCursor(claim relay.Claim) *cursor {
+func (s *Store) newCursor(claim storage.Claim) *cursor {
 	c := &cursor{topics: slices.Clone(claim.Topics), parked: make(map[int64]*parked), keys: make(map[string]*parkedOfKey)}
-	if claim.Start == relay.StartNow {
+	if claim.Start == storage.StartNow {
 		log := s.shards[claim.Shard]
 		c.pos = int64(len(log))
 		c.started, c.topicsFrom = c.pos, c.pos
@@ -150,10 +150,10 @@ func (s *Store) newCursor(claim relay.Claim) *cursor {
 func (l *lease) ClosedKeys() map[string]int { return l.closedKeys }
 
 // Deaths returns how many leases in a row before this one ended in a crash. It implements
-// relay.Lease.
+// storage.Lease.
 func (l *lease) Deaths() int { return l.deaths }
 
-// Survived makes the next Settle reset the count of crashes to 0. It implements relay.Lease.
+// Survived makes the next Settle reset the count of crashes to 0. It implements storage.Lease.
 func (l *lease) Survived() {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
@@ -181,20 +181,20 @@ func (l *lease) Close(context.Context) error {
 func (l *lease) usable() error {
 	switch {
 	case l.cursor.token != l.token:
-		return relay.ErrFenced
+		return storage.ErrFenced
 	case l.closed:
 		return errClosed
 	case l.cursor.revoked:
-		return fmt.Errorf("%w: %w", relay.ErrFenced, contract.ErrRevoked)
+		return fmt.Errorf("%w: %w", storage.ErrFenced, contract.ErrRevoked)
 	default:
 		return nil
 	}
 }
 
-// Recycle implements relay.Lease. The lease reuses no memory.
-func (*lease) Recycle([]relay.Delivery) {}
+// Recycle implements storage.Lease. The lease reuses no memory.
+func (*lease) Recycle([]storage.Delivery) {}
 
-// LimitParked implements relay.Lease.
+// LimitParked implements storage.Lease.
 func (l *lease) LimitParked(messages, calls int) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // chooseTopics sets the topics of a new lease. It returns what the route has passed if they change.
-func (s *Store) chooseTopics(ctx context.Context, c *cursor, claim relay.Claim) (passed relay.Passed, err error) {
+func (s *Store) chooseTopics(ctx context.Context, c *cursor, claim storage.Claim) (passed storage.Passed, err error) {
 	v := c.covered(cursorKey{claim.Route, claim.Shard})
 	v.To, v.New = claim.To, c.coverage == ""
 	request := claim.Request
@@ -44,11 +44,11 @@ type parkedKeys struct{ cursor *cursor }
 func (p *parked) ordered() bool { return p.message.Key != "" && p.message.Replay == 0 }
 
 func (p *parked) waitsForTopic() bool {
-	return p.state == outbox.StatePending && p.err == coverage.WaitsError
+	return p.state == stored.StatePending && p.err == coverage.WaitsError
 }
 
 func (p *parked) closesUntilDue() bool {
-	return p.closesKey && (p.state == outbox.StatePending || p.state == outbox.StateRetrying)
+	return p.closesKey && (p.state == stored.StatePending || p.state == stored.StateRetrying)
 }
 
 func (k parkedKeys) topics(fits func(*parked) bool) []string {
@@ -71,8 +71,8 @@ func (k parkedKeys) Rejoin(context.Context) error {
 		case !p.ordered():
 		case p.waitsForTopic():
 			p.err = ""
-			k.cursor.setState(p, outbox.StateBlocked, true, time.Time{})
-		case p.state == outbox.StateBlocked:
+			k.cursor.setState(p, stored.StateBlocked, true, time.Time{})
+		case p.state == stored.StateBlocked:
 			k.cursor.setDue(p, time.Time{})
 		}
 	}
@@ -93,12 +93,12 @@ func (k parkedKeys) Recall(_ context.Context, topic string) error {
 }
 
 // Passed returns what the route had passed when this lease changed its topics. It implements
-// relay.Lease.
-func (l *lease) Passed(context.Context) (relay.Passed, error) { return l.passed, nil }
+// storage.Lease.
+func (l *lease) Passed(context.Context) (storage.Passed, error) { return l.passed, nil }
 
 // countPassed counts what the cursor has passed, before its topics change. The caller holds mu.
-func (s *Store) countPassed(shard int, c *cursor) relay.Passed {
-	passed := relay.Passed{Topics: c.topics, Messages: map[string]int64{}}
+func (s *Store) countPassed(shard int, c *cursor) storage.Passed {
+	passed := storage.Passed{Topics: c.topics, Messages: map[string]int64{}}
 	for n := c.started + 1; n <= c.pos; n++ {
 		if r := &s.shards[shard][n-1]; r.tx.state == txCommitted && !c.unsettled.Has(n) {
 			passed.Messages[r.message.Topic]++

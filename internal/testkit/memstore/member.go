@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // member is a relay on the roster. The Store's mutex guards it.
@@ -23,10 +23,10 @@ type member struct {
 }
 
 // Look registers the relay or renews its registration, and returns the roster: the running relays
-// and the paused routes. It implements relay.Store.
-func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+// and the paused routes. It implements storage.Store.
+func (s *Store) Look(ctx context.Context, self storage.Member, ttl time.Duration) (storage.Roster, error) {
 	if err := ctx.Err(); err != nil {
-		return relay.Roster{}, err
+		return storage.Roster{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -40,18 +40,18 @@ func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) 
 	me.routes, me.expires = slices.Clone(self.Routes), now.Add(ttl)
 	s.members[self.Owner] = me
 
-	var roster relay.Roster
+	var roster storage.Roster
 	owners := slices.SortedFunc(maps.Keys(s.members), func(a, b string) int { return s.members[a].joinOrder - s.members[b].joinOrder })
 	for _, owner := range owners {
-		roster.Members = append(roster.Members, relay.Member{Owner: owner, Routes: slices.Clone(s.members[owner].routes)})
+		roster.Members = append(roster.Members, storage.Member{Owner: owner, Routes: slices.Clone(s.members[owner].routes)})
 	}
 	roster.Paused = slices.Sorted(maps.Keys(s.paused))
 	return roster, nil
 }
 
 // Report stores the relay's report of its current problems and traffic. It implements
-// relay.Store.
-func (s *Store) Report(_ context.Context, owner string, r relay.Report) error {
+// storage.Store.
+func (s *Store) Report(_ context.Context, owner string, r storage.Report) error {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("memstore: %w", err)
@@ -79,7 +79,7 @@ func (s *Store) Reports(context.Context) (map[string][]byte, error) {
 	return all, nil
 }
 
-// Leave removes the relay's registration. It implements relay.Store.
+// Leave removes the relay's registration. It implements storage.Store.
 func (s *Store) Leave(_ context.Context, owner string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/inflight"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -37,7 +38,7 @@ type parked struct {
 	message   outbox.Message // with its field Replay set
 	seq       int64
 	arrival   int64 // its place in its key
-	state     outbox.State
+	state     stored.State
 	closesKey bool      // the lease counts it among the messages that keep its key closed
 	due       time.Time // zero: it becomes due only after something else has changed
 	attempts  int
@@ -55,7 +56,7 @@ type parked struct {
 // operatorSettled reports whether an operator has settled the message and the lease does not know
 // of it yet.
 func (p *parked) operatorSettled() bool {
-	return (p.state == outbox.StateFailed || p.state == outbox.StateDiscarded) && !p.due.IsZero()
+	return (p.state == stored.StateFailed || p.state == stored.StateDiscarded) && !p.due.IsZero()
 }
 
 func (p *parked) dueAtOnce() bool { return !p.due.IsZero() && !p.due.After(atOnce) }
@@ -63,7 +64,7 @@ func (p *parked) dueAtOnce() bool { return !p.due.IsZero() && !p.due.After(atOnc
 // blocksParked reports whether the blocked messages of its key wait for this one.
 func (p *parked) blocksParked() bool {
 	awaitsCall := p.due.After(atOnce) // also if it is discarded
-	return p.closesKey && p.state != outbox.StateBlocked && (!p.operatorSettled() || awaitsCall)
+	return p.closesKey && p.state != stored.StateBlocked && (!p.operatorSettled() || awaitsCall)
 }
 
 // parkedOfKey has the parked messages of one key.
@@ -74,15 +75,15 @@ type parkedOfKey struct {
 }
 
 // setState gives p a new state and a new due time. If due is the zero time, p is not due.
-func (c *cursor) setState(p *parked, state outbox.State, closes bool, due time.Time) {
+func (c *cursor) setState(p *parked, state stored.State, closes bool, due time.Time) {
 	c.removeFromKey(p)
-	waits := state == outbox.StateBlocked || state == outbox.StatePending
-	if p.arrival == 0 || (p.state == outbox.StateScheduled && waits) {
+	waits := state == stored.StateBlocked || state == stored.StatePending
+	if p.arrival == 0 || (p.state == stored.StateScheduled && waits) {
 		// The message is new here. Or it was scheduled, has become due, and takes its place only now.
 		c.lastArrival++
 		p.arrival = c.lastArrival
 	}
-	if p.message.Key == "" && state == outbox.StateBlocked {
+	if p.message.Key == "" && state == stored.StateBlocked {
 		due = atOnce // without a key there is nothing to wait for
 	}
 	p.state, p.closesKey, p.due, p.changedAt = state, closes, due, time.Now()
@@ -99,7 +100,7 @@ func (c *cursor) setState(p *parked, state outbox.State, closes bool, due time.T
 		if p.blocksParked() {
 			l.parkedBlockers++
 		}
-		if state == outbox.StateBlocked {
+		if state == stored.StateBlocked {
 			i, _ := slices.BinarySearchFunc(l.blocked, p, byArrival)
 			l.blocked = slices.Insert(l.blocked, i, p)
 		}
@@ -125,7 +126,7 @@ func (c *cursor) removeFromKey(p *parked) {
 	if p.blocksParked() {
 		l.parkedBlockers--
 	}
-	if p.state == outbox.StateBlocked {
+	if p.state == stored.StateBlocked {
 		if i, found := slices.BinarySearchFunc(l.blocked, p, byArrival); found && i == 0 {
 			l.blocked[0] = nil
 			l.blocked = l.blocked[1:] // this moves none of the others
@@ -146,7 +147,7 @@ func (c *cursor) setDue(p *parked, due time.Time) {
 	p.dueVersion++
 	if !due.IsZero() && !p.inFlight {
 		q := &c.due[bandOf(due)]
-		if p.state == outbox.StateScheduled && due.After(atOnce) {
+		if p.state == stored.StateScheduled && due.After(atOnce) {
 			q = &c.scheduled
 		}
 		heap.Push(q, dueEntry{due, p.arrival, p, p.dueVersion})
@@ -182,7 +183,7 @@ func (c *cursor) prepareForLease(hold bool) {
 	c.due, c.scheduled = [inflight.Bands]dueQueue{}, nil
 	for _, p := range c.parked {
 		p.inFlight = false
-		if !hold && p.state == outbox.StateFailed && p.closesKey {
+		if !hold && p.state == stored.StateFailed && p.closesKey {
 			c.setState(p, p.state, false, time.Time{})
 		}
 		if !p.due.IsZero() {
@@ -249,7 +250,7 @@ type Parked struct {
 	Message  outbox.Message
 	Shard    int
 	Seq      int64
-	State    outbox.State
+	State    stored.State
 	Attempts int
 	Error    string
 	// Due is when the message is next handed to a relay. It is zero if the message waits for
@@ -286,7 +287,7 @@ func (s *Store) Parked(route string) []Parked {
 }
 
 // Recall makes the messages with these numbers due at once, if they are parked as pending. It
-// implements relay.Lease.
+// implements storage.Lease.
 func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -298,7 +299,7 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 		return err
 	}
 	for _, seq := range seqs {
-		if p := l.cursor.parked[seq]; p != nil && p.state == outbox.StatePending && !p.inFlight {
+		if p := l.cursor.parked[seq]; p != nil && p.state == stored.StatePending && !p.inFlight {
 			l.cursor.recall(p)
 		}
 	}
@@ -314,10 +315,10 @@ func (c *cursor) recall(p *parked) {
 	}
 }
 
-// HadParked implements relay.Lease. The lease does not know.
+// HadParked implements storage.Lease. The lease does not know.
 func (l *lease) HadParked() bool { return true }
 
-// ListParked implements relay.Lease.
+// ListParked implements storage.Lease.
 func (l *lease) ListParked(_ context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
@@ -338,7 +339,7 @@ func (l *lease) Discarded(_ context.Context, seqs []int64) (map[int64]string, er
 	defer l.store.mu.Unlock()
 	found := map[int64]string{}
 	for _, seq := range seqs {
-		if p := l.cursor.parked[seq]; p != nil && p.state == outbox.StateDiscarded {
+		if p := l.cursor.parked[seq]; p != nil && p.state == stored.StateDiscarded {
 			found[seq] = p.err
 		}
 	}

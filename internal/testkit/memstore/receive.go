@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/dueorder"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Receive hands out parked messages that are due first, then late messages, and then new ones. It
 // waits until there is one.
-func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
+func (l *lease) Receive(ctx context.Context, max int) ([]storage.Delivery, error) {
 	if max < 1 {
 		return nil, fmt.Errorf("memstore: cannot receive %d messages: ask for one or more", max)
 	}
@@ -57,8 +57,8 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 
 // collect returns the messages that can be handed out now. next is when a parked message becomes
 // due.
-func (l *lease) collect(max int, now time.Time) (out []relay.Delivery, next time.Time) {
-	l.bytesLeft = relay.PageBytes
+func (l *lease) collect(max int, now time.Time) (out []storage.Delivery, next time.Time) {
+	l.bytesLeft = storage.PageBytes
 	// Parked messages get at most half of the page while other messages wait.
 	out, next = l.collectParked(out, (max+1)/2, now)
 	out = l.collectOrdered(out, max, now)
@@ -71,7 +71,7 @@ func (l *lease) collect(max int, now time.Time) (out []relay.Delivery, next time
 	return out, next
 }
 
-func (l *lease) collectParked(out []relay.Delivery, max int, now time.Time) (_ []relay.Delivery, next time.Time) {
+func (l *lease) collectParked(out []storage.Delivery, max int, now time.Time) (_ []storage.Delivery, next time.Time) {
 	before := len(out)
 	for _, band := range l.parked.Order() {
 		for len(out) < max && l.bytesLeft > 0 && l.parked.Room(band) > 0 {
@@ -91,31 +91,31 @@ func (l *lease) collectParked(out []relay.Delivery, max int, now time.Time) (_ [
 	return out, next
 }
 
-func fromParked(p *parked, leaseTakenAt, now time.Time) relay.Delivery {
-	d := relay.Delivery{Message: p.message, Seq: p.seq, State: outbox.StatePending, Parked: true, Arrival: p.arrival, Attempts: p.attempts}
-	d.Retried = p.state == outbox.StateRetrying && p.attempts == 0
+func fromParked(p *parked, leaseTakenAt, now time.Time) storage.Delivery {
+	d := storage.Delivery{Message: p.message, Seq: p.seq, State: stored.StatePending, Parked: true, Arrival: p.arrival, Attempts: p.attempts}
+	d.Retried = p.state == stored.StateRetrying && p.attempts == 0
 	d.Again = !p.due.After(leaseTakenAt) && p.changedAt.Before(leaseTakenAt)
 	switch {
 	case p.closesKey:
-		d.Place = relay.PlaceKept
-	case p.state != outbox.StateScheduled:
-		d.Place = relay.PlaceNone
+		d.Place = storage.PlaceKept
+	case p.state != stored.StateScheduled:
+		d.Place = storage.PlaceNone
 	}
 	if stored.IsLeftCall(p.err) || strings.HasPrefix(p.err, stored.GivingUp) {
 		d.Error = p.err
 	}
 	switch {
 	case d.Error == stored.CallSucceeded:
-		d.State = outbox.StateSent
+		d.State = stored.StateSent
 	case p.operatorSettled():
-		d.State, d.Released = p.state, p.state == outbox.StateFailed
+		d.State, d.Released = p.state, p.state == stored.StateFailed
 	case expired(&p.message, now):
-		d.State = outbox.StateExpired
+		d.State = stored.StateExpired
 	}
 	return d
 }
 
-func (l *lease) collectLog(max int, now time.Time) (out []relay.Delivery) {
+func (l *lease) collectLog(max int, now time.Time) (out []storage.Delivery) {
 	log := l.store.shards[l.claim.Shard]
 	if l.finite {
 		log = log[:l.lastNumber]
@@ -163,22 +163,22 @@ func (l *lease) collectLog(max int, now time.Time) (out []relay.Delivery) {
 	return out
 }
 
-func fromLog(r *row, seq int64, now time.Time) relay.Delivery {
-	state := outbox.StatePending
+func fromLog(r *row, seq int64, now time.Time) storage.Delivery {
+	state := stored.StatePending
 	switch {
 	case expired(&r.message, now):
-		state = outbox.StateExpired
+		state = stored.StateExpired
 	case r.message.NotBefore.After(now):
-		state = outbox.StateScheduled
+		state = stored.StateScheduled
 	}
-	return relay.Delivery{Message: r.message, Seq: seq, State: state}
+	return storage.Delivery{Message: r.message, Seq: seq, State: state}
 }
 
 func expired(m *outbox.Message, now time.Time) bool {
 	return !m.Expires.IsZero() && !m.Expires.After(now)
 }
 
-// StoreTime implements relay.Lease.
+// StoreTime implements storage.Lease.
 func (l *lease) StoreTime() time.Time { return time.Now() }
 
 func (l *lease) newQueue() *dueorder.Queue {
@@ -193,7 +193,7 @@ func (l *lease) newQueue() *dueorder.Queue {
 }
 
 // collectOrdered adds new and scheduled messages.
-func (l *lease) collectOrdered(out []relay.Delivery, max int, now time.Time) []relay.Delivery {
+func (l *lease) collectOrdered(out []storage.Delivery, max int, now time.Time) []storage.Delivery {
 	if l.finite {
 		l.queue.StopAt(l.takenAt)
 	}
@@ -240,14 +240,14 @@ func (l *lease) readScheduled(_ context.Context, upTo time.Time, limit int) (due
 	return page, nil
 }
 
-// Reload implements relay.Lease.
-func (l *lease) Reload(_ context.Context, seqs []int64) ([]relay.Delivery, error) {
+// Reload implements storage.Lease.
+func (l *lease) Reload(_ context.Context, seqs []int64) ([]storage.Delivery, error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	if err := l.usable(); err != nil {
 		return nil, err
 	}
-	out, now := make([]relay.Delivery, len(seqs)), time.Now()
+	out, now := make([]storage.Delivery, len(seqs)), time.Now()
 	for i, seq := range seqs {
 		out[i] = fromLog(&l.store.shards[l.claim.Shard][seq-1], seq, now)
 		out[i].Again = seq <= l.readBefore
@@ -255,7 +255,7 @@ func (l *lease) Reload(_ context.Context, seqs []int64) ([]relay.Delivery, error
 	return out, nil
 }
 
-// Finish implements relay.Lease.
+// Finish implements storage.Lease.
 func (l *lease) Finish(context.Context) (next contract.NextDue, err error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()

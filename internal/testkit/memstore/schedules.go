@@ -9,7 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/schedules"
 )
 
-// Schedules implements relay.Store.
+// Schedules implements storage.Store.
 func (s *Store) Schedules() schedules.Table { return scheduleTable{s} }
 
 // scheduleTable implements schedules.Table.

@@ -6,16 +6,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
-// Settle records the outcomes, all or none, and extends the lease. The error is relay.ErrFenced if
+// Settle records the outcomes, all or none, and extends the lease. The error is storage.ErrFenced if
 // another relay has taken over.
-func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	sent := time.Now()
 	if err := ctx.Err(); err != nil {
 		return err
@@ -38,7 +37,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	for i := range outcomes {
 		o, d := &outcomes[i], &outcomes[i].Delivery
 		parked = parked || d.Parked
-		if o.Returned() || !d.Parked && o.State == outbox.StateSent {
+		if o.Returned() || !d.Parked && o.State == stored.StateSent {
 			continue
 		}
 		l.applyOutcome(o, now)
@@ -69,13 +68,13 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 }
 
 // checkOutcome returns an error if the lease cannot record the outcome.
-func (l *lease) checkOutcome(o *relay.Outcome) error {
+func (l *lease) checkOutcome(o *storage.Outcome) error {
 	d := &o.Delivery
 	switch o.State {
-	case outbox.StateSent, outbox.StateRetrying, outbox.StateFailed, outbox.StateBlocked,
-		outbox.StateScheduled, outbox.StateExpired, outbox.StatePending:
-	case outbox.StateDiscarded:
-		if d.State == outbox.StateDiscarded {
+	case stored.StateSent, stored.StateRetrying, stored.StateFailed, stored.StateBlocked,
+		stored.StateScheduled, stored.StateExpired, stored.StatePending:
+	case stored.StateDiscarded:
+		if d.State == stored.StateDiscarded {
 			break
 		}
 		fallthrough
@@ -94,7 +93,7 @@ func (l *lease) checkOutcome(o *relay.Outcome) error {
 	return nil
 }
 
-func (l *lease) applyOutcome(o *relay.Outcome, now time.Time) {
+func (l *lease) applyOutcome(o *storage.Outcome, now time.Time) {
 	c, d := l.cursor, &o.Delivery
 	p := c.parked[d.Seq]
 	if p == nil {
@@ -102,7 +101,7 @@ func (l *lease) applyOutcome(o *relay.Outcome, now time.Time) {
 	}
 	closes := o.Closes(l.claim.Hold)
 	switch {
-	case o.State == outbox.StateSent:
+	case o.State == stored.StateSent:
 		c.remove(p)
 		return
 	case d.Changed(): // the lease knows of the change now
@@ -113,14 +112,14 @@ func (l *lease) applyOutcome(o *relay.Outcome, now time.Time) {
 		p.inFlight = false
 		c.setState(p, p.state, false, due) // as the operator left it
 		return
-	case p.state == outbox.StateDiscarded: // an operator discarded it while it was in flight
+	case p.state == stored.StateDiscarded: // an operator discarded it while it was in flight
 		due := time.Time{}
 		if closes {
 			due = atOnce // the lease does not know of it yet
 		}
 		if stored.IsLeftCall(o.Error) {
 			p.err = o.Error
-			if o.State == outbox.StatePending {
+			if o.State == stored.StatePending {
 				due = now.Add(o.RetryAfter)
 			}
 		}
@@ -132,18 +131,18 @@ func (l *lease) applyOutcome(o *relay.Outcome, now time.Time) {
 	c.setOutcome(p, o, closes, now)
 }
 
-func (c *cursor) setOutcome(p *parked, o *relay.Outcome, closes bool, now time.Time) {
+func (c *cursor) setOutcome(p *parked, o *storage.Outcome, closes bool, now time.Time) {
 	p.attempts = o.Attempts
-	if o.State != outbox.StateBlocked || o.Error != "" {
+	if o.State != stored.StateBlocked || o.Error != "" {
 		p.err = o.Error
 	}
 	p.recordAttempt(o, now)
-	p.retried = p.retried && o.State == outbox.StatePending && o.Class == ""
-	p.snoozed = o.State == outbox.StateRetrying && o.Class == "" && strings.Contains(o.Error, statecount.SnoozeMarker)
+	p.retried = p.retried && o.State == stored.StatePending && o.Class == ""
+	p.snoozed = o.State == stored.StateRetrying && o.Class == "" && strings.Contains(o.Error, statecount.SnoozeMarker)
 	switch o.State {
-	case outbox.StateRetrying, outbox.StatePending:
+	case stored.StateRetrying, stored.StatePending:
 		c.setState(p, o.State, closes, now.Add(o.RetryAfter))
-	case outbox.StateScheduled:
+	case stored.StateScheduled:
 		c.setState(p, o.State, closes, p.message.NotBefore)
 	default: // blocked, failed, expired and discarded messages are not due
 		c.setState(p, o.State, closes, time.Time{})

@@ -27,11 +27,11 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // DefaultShards is the number of shards if Options.Shards is not set.
@@ -48,7 +48,7 @@ type Options struct {
 }
 
 // Store keeps the messages. It implements outbox.Inserter[*Tx], outbox.KeyLocker[*Tx],
-// outbox.Scheduler[*Tx] and relay.Store. It is safe for concurrent use. Use New to create one.
+// outbox.Scheduler[*Tx] and storage.Store. It is safe for concurrent use. Use New to create one.
 type Store struct {
 	contract.PlainStore
 
@@ -284,10 +284,10 @@ type inboxKey struct {
 	id       uuid.UUID
 }
 
-// Clean implements relay.Store. It deletes nothing, so that tests can inspect all messages.
-func (*Store) Clean(context.Context, relay.Retention) (relay.Cleaned, error) {
-	return relay.Cleaned{}, nil
+// Clean implements storage.Store. It deletes nothing, so that tests can inspect all messages.
+func (*Store) Clean(context.Context, storage.Retention) (storage.Cleaned, error) {
+	return storage.Cleaned{}, nil
 }
 
-// KeepReceipts implements relay.Store. The store keeps no history.
-func (*Store) KeepReceipts(context.Context, string, int, []relay.Receipt) error { return nil }
+// KeepReceipts implements storage.Store. The store keeps no history.
+func (*Store) KeepReceipts(context.Context, string, int, []storage.Receipt) error { return nil }

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // timersPerPass is the most timers that one call of Fire enqueues.
@@ -130,7 +130,7 @@ func (f firer) Fire(ctx context.Context) (pass timers.Pass, err error) {
 	slices.SortFunc(due, compareDue)
 	tx, bytes := &Tx{store: s, state: txCommitted}, 0
 	for _, t := range due {
-		if pass.Fired == timersPerPass || bytes >= relay.PageBytes {
+		if pass.Fired == timersPerPass || bytes >= storage.PageBytes {
 			pass.More = true
 			break
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -22,7 +23,7 @@ type Store[Tx any] struct {
 	Inserter         outbox.Inserter[Tx]
 	Begin            func() (Tx, error)
 	Commit, Rollback func(Tx) error
-	Relay            relay.Store
+	Relay            storage.Store
 	Admin            admin.Store
 	// Age makes all timers look as if they had been scheduled that much earlier. It may move their
 	// due times too.
@@ -225,7 +226,7 @@ func (c *collector) Publish(_ context.Context, msgs []outbox.Message) []outbox.R
 }
 
 // withoutFiring is a store whose relay finds no timers.
-type withoutFiring struct{ relay.Store }
+type withoutFiring struct{ storage.Store }
 
 func (s withoutFiring) Timers() timers.Firer { return s }
 

@@ -24,7 +24,7 @@ func fixed(pattern string) (start string, open bool) {
 	return start, open
 }
 
-// Matcher implements relay.Matcher.
+// Matcher implements Matcher.
 func Matcher(patterns []string) (func(topic string) bool, error) {
 	if len(patterns) == 0 {
 		return nil, fmt.Errorf("no topic pattern: \"**\" takes every topic")

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 var (
-	routeBilling = relay.Claim{Route: "billing", Topics: []string{"t.*"}}
-	routeMail    = relay.Claim{Route: "mail", Topics: []string{"t.*"}}
+	routeBilling = storage.Claim{Route: "billing", Topics: []string{"t.*"}}
+	routeMail    = storage.Claim{Route: "mail", Topics: []string{"t.*"}}
 )
 
 // withLaggingRoute settles the messages on route billing, and leaves them pending on route mail.
@@ -178,7 +178,7 @@ func TestRetryRemovesAnExpiryOnlyAsItsHelpSays(t *testing.T) {
 	store, err := sqlitestore.Open(t.Context(), strings.TrimPrefix(o.db, "sqlite:"), sqlitestore.Options{Shards: 1})
 	o.check(err)
 	defer store.Close()
-	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "r", Topics: routeR.Topics, Owner: "test", TTL: time.Hour})
+	lease, err := store.Acquire(t.Context(), storage.Claim{Route: "r", Topics: routeR.Topics, Owner: "test", TTL: time.Hour})
 	o.check(err)
 	for received := 0; received < len(msgs); {
 		got, err := lease.Receive(t.Context(), len(msgs))

@@ -8,9 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -19,8 +20,8 @@ type failing struct {
 	t     *testing.T
 	db    string
 	store *sqlitestore.Store
-	lease relay.Lease
-	got   []relay.Delivery
+	lease storage.Lease
+	got   []storage.Delivery
 }
 
 func newFailing(t *testing.T, messages int) *failing {
@@ -47,7 +48,7 @@ func newFailing(t *testing.T, messages int) *failing {
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	f.lease, err = store.Acquire(t.Context(), relay.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
+	f.lease, err = store.Acquire(t.Context(), storage.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,9 +65,9 @@ func newFailing(t *testing.T, messages int) *failing {
 // fail lets the next n messages fail.
 func (f *failing) fail(n int, reason string) {
 	f.t.Helper()
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	for _, d := range f.got[:n] {
-		outcomes = append(outcomes, relay.Outcome{Delivery: d, State: outbox.StateFailed, Attempts: 1, Error: reason})
+		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateFailed, Attempts: 1, Error: reason})
 	}
 	f.got = f.got[n:]
 	if err := f.lease.Settle(context.Background(), outcomes); err != nil {

@@ -3,8 +3,8 @@ package cli
 import (
 	"testing"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 func TestRetrySaysHowToSendDiscardedUnroutedMessages(t *testing.T) {
@@ -15,6 +15,6 @@ func TestRetrySaysHowToSendDiscardedUnroutedMessages(t *testing.T) {
 		o.run(1, "retry --state discarded --topic typo "+flag, "retry: all matching messages are skipped",
 			"2 messages were never routed", "replay --route NAME --state skipped --topic TOPIC", "retry --route NAME --state discarded --topic TOPIC")
 	}
-	o.fill(nil, relay.Claim{Route: "mail", Topics: []string{"t.*", "typo"}})
+	o.fill(nil, storage.Claim{Route: "mail", Topics: []string{"t.*", "typo"}})
 	o.run(0, "replay --route mail --state skipped --topic typo --yes", "changed 2 messages")
 }

@@ -7,17 +7,17 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 func TestCommandsShowBacklogs(t *testing.T) {
 	f := newFailing(t, 0)
-	_, err := f.store.Acquire(t.Context(), relay.Claim{Route: "queue", Owner: "o", TTL: time.Hour, Topics: []string{"**"}, To: "sqs://q"})
-	_, joinErr := f.store.Look(t.Context(), relay.Member{Owner: "o", Routes: []string{"r", "queue"}}, time.Hour)
-	report := relay.Report{Backlogs: []relay.Backlog{{
+	_, err := f.store.Acquire(t.Context(), storage.Claim{Route: "queue", Owner: "o", TTL: time.Hour, Topics: []string{"**"}, To: "sqs://q"})
+	_, joinErr := f.store.Look(t.Context(), storage.Member{Owner: "o", Routes: []string{"r", "queue"}}, time.Hour)
+	report := storage.Report{Backlogs: []storage.Backlog{{
 		Route: "queue", LimitReached: true,
-		Keys: []relay.BacklogEntry{{Name: "hot\x1b", Messages: 500}}, Tenants: []relay.BacklogEntry{{Name: "acme", Messages: 700}, {Messages: 100}},
+		Keys: []storage.BacklogEntry{{Name: "hot\x1b", Messages: 500}}, Tenants: []storage.BacklogEntry{{Name: "acme", Messages: 700}, {Messages: 100}},
 	}}}
 	if err := errors.Join(err, joinErr, f.store.Report(t.Context(), "o", report)); err != nil {
 		t.Fatal(err)
@@ -45,16 +45,16 @@ func TestCommandsShowBacklogs(t *testing.T) {
 func TestListShowsDueTimes(t *testing.T) {
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
-		state outbox.State
+		state stored.State
 		in    time.Duration
 		wide  bool
 		want  string
 	}{
-		{outbox.StateScheduled, time.Hour, false, "scheduled (due in 1h)"},
-		{outbox.StateScheduled, time.Hour, true, "scheduled (due 2030-01-01T01:00:00Z)"},
-		{outbox.StateScheduled, -time.Hour, false, "scheduled (due 1h ago)"},
-		{outbox.StatePending, time.Hour, false, "pending (due in 1h)"},
-		{outbox.StateDiscarded, time.Hour, false, "discarded"},
+		{stored.StateScheduled, time.Hour, false, "scheduled (due in 1h)"},
+		{stored.StateScheduled, time.Hour, true, "scheduled (due 2030-01-01T01:00:00Z)"},
+		{stored.StateScheduled, -time.Hour, false, "scheduled (due 1h ago)"},
+		{stored.StatePending, time.Hour, false, "pending (due in 1h)"},
+		{stored.StateDiscarded, time.Hour, false, "discarded"},
 	} {
 		m := admin.Item{NotBefore: now.Add(c.in), Standing: admin.Standing{State: c.state, DueAt: now.Add(c.in)}}
 		if got := messageCells(&m, admin.Layout{Now: now}, c.wide)[2]; got != c.want {

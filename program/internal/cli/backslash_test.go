@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
-var routeOfClasses = relay.Claim{Route: "r", Topics: []string{`App\Events\*`, `App\Jobs\*`, "App*"}}
+var routeOfClasses = storage.Claim{Route: "r", Topics: []string{`App\Events\*`, `App\Jobs\*`, "App*"}}
 
 func (o idleOutbox) selects(line string, keys ...string) {
 	o.Helper()

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 var (
-	routeR = relay.Claim{Route: "r", Topics: []string{"t.*"}}
+	routeR = storage.Claim{Route: "r", Topics: []string{"t.*"}}
 	past   = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 	future = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
 )
@@ -111,7 +111,7 @@ func TestRetryTakesAnEmptyKeyForNoKey(t *testing.T) {
 func TestAPreviewListsTheTopicsOfAValueWithCommas(t *testing.T) {
 	o := sqliteOutbox(t)
 	o.fill([]outbox.Message{{Topic: "t.a", Type: "failed"}, {Topic: "t.b", Type: "failed"}, {Topic: "t.a,t.b", Type: "failed"}},
-		relay.Claim{Route: "r", Topics: []string{"**"}})
+		storage.Claim{Route: "r", Topics: []string{"**"}})
 	note := `selects the topics "t.a", "t.b". For one topic with that name, write --topic 't.a\,t.b'`
 	o.run(0, "discard --topic t.a,t.b --dry-run", "would change 2", note)
 	o.run(2, "discard --topic t.a,t.b", note) // before the prompt

@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -18,7 +19,6 @@ import (
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
-	"github.com/postrider/postrider/relay"
 )
 
 // idleOutbox is an outbox without a running relay.
@@ -51,7 +51,7 @@ func (o idleOutbox) check(err error) {
 
 // fill enqueues messages, and settles each on the routes in the state that its Type names. With several
 // shards, messages for a route need a key.
-func (o idleOutbox) fill(msgs []outbox.Message, routes ...relay.Claim) {
+func (o idleOutbox) fill(msgs []outbox.Message, routes ...storage.Claim) {
 	ctx := o.Context()
 	c, err := config.Load(config.Input{Database: true, Flags: map[string]string{"database": o.db, "source": "poll"}})
 	o.check(err)
@@ -77,15 +77,15 @@ func (o idleOutbox) fill(msgs []outbox.Message, routes ...relay.Claim) {
 	}
 }
 
-func (o idleOutbox) settle(lease relay.Lease, n int, hold bool) {
-	var outcomes []relay.Outcome
+func (o idleOutbox) settle(lease storage.Lease, n int, hold bool) {
+	var outcomes []storage.Outcome
 	for closed := map[string]bool{}; len(outcomes) < n; {
 		got, err := lease.Receive(o.Context(), n)
 		o.check(err)
 		for _, d := range got {
-			outcome := relay.Outcome{Delivery: d, State: outbox.State(d.Message.Type), RetryAfter: time.Hour}
-			if closed[d.Message.Key] && d.State == outbox.StatePending {
-				outcome.State = outbox.StateBlocked
+			outcome := storage.Outcome{Delivery: d, State: stored.State(d.Message.Type), RetryAfter: time.Hour}
+			if closed[d.Message.Key] && d.State == stored.StatePending {
+				outcome.State = stored.StateBlocked
 			}
 			closed[d.Message.Key] = closed[d.Message.Key] || outcome.Closes(hold)
 			outcomes = append(outcomes, outcome)

@@ -8,9 +8,10 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // On an idle outbox, an action changes exactly the messages that its dry run counted.
@@ -20,7 +21,7 @@ func TestActionsMatchTheirDryRuns(t *testing.T) {
 		onAllDatabases(t, func(t *testing.T, db string) {
 			r := testsize.Rand(seed, fmt.Sprint(t.Name(), round))
 			o := newIdleOutbox(t, db, 2)
-			o.fill(randomMessages(r, 60), routeR, relay.Claim{Route: "hold", Topics: []string{"t.a", "h"}, Hold: true})
+			o.fill(randomMessages(r, 60), routeR, storage.Claim{Route: "hold", Topics: []string{"t.a", "h"}, Hold: true})
 			o.fill(randomMessages(r, 15))
 			first := o.snapshot("")
 			state := first
@@ -47,7 +48,7 @@ func TestReleaseCountsAKeysBlockedMessagesOnce(t *testing.T) {
 			{Topic: "h", Key: "other", Type: "sent"},
 			{Topic: "h", Key: "k", Type: "failed", Expires: past},
 			{Topic: "h", Key: "k", Type: "sent"},
-		}, relay.Claim{Route: "hold", Topics: []string{"h"}, Hold: true})
+		}, storage.Claim{Route: "hold", Topics: []string{"h"}, Hold: true})
 		for _, flag := range []string{"--dry-run", "--yes"} {
 			if got := o.json("release 0/1 0/3 " + flag); got.Matched != 2 || got.Behind != 1 {
 				t.Errorf("%s: matched %d with %d behind them, want 2 and 1", flag, got.Matched, got.Behind)
@@ -114,7 +115,7 @@ func (o idleOutbox) snapshot(filter string) outboxState {
 
 func (o idleOutbox) checkAction(line string, before outboxState) (after outboxState) {
 	dry, done := o.json(line+" --dry-run"), o.json(line+" --yes")
-	counted, states := map[admin.Ref]bool{}, map[outbox.State]int64{}
+	counted, states := map[admin.Ref]bool{}, map[stored.State]int64{}
 	for _, m := range dry.Messages {
 		if m.Left == "" {
 			counted[m.Ref] = true
@@ -128,7 +129,7 @@ func (o idleOutbox) checkAction(line string, before outboxState) (after outboxSt
 	after = o.snapshot("")
 	for ref, was := range before {
 		is := after[ref]
-		if was.State == outbox.StateBlocked { // it becomes due when its key opens
+		if was.State == stored.StateBlocked { // it becomes due when its key opens
 			is.DueAt, is.ChangedAt = was.DueAt, was.ChangedAt
 		}
 		if reflect.DeepEqual(was, is) == counted[ref] {
@@ -148,7 +149,7 @@ func (o idleOutbox) checkErase(filter string, onlySent bool, before outboxState)
 	if onlySent {
 		line += " --state sent"
 		for ref, m := range listed {
-			if m.State != outbox.StateSent {
+			if m.State != stored.StateSent {
 				delete(want, ref.Place)
 			}
 		}

@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -19,8 +20,8 @@ import (
 type servedOutbox struct {
 	idleOutbox
 	store *sqlitestore.Store
-	lease relay.Lease
-	got   []relay.Delivery
+	lease storage.Lease
+	got   []storage.Delivery
 }
 
 // newServedOutbox enqueues the messages, and receives them on the route shop.
@@ -32,9 +33,9 @@ func newServedOutbox(t *testing.T, to string, msgs ...outbox.Message) *servedOut
 	o.store, err = sqlitestore.Open(t.Context(), path, sqlitestore.Options{})
 	o.check(err)
 	t.Cleanup(func() { o.check(o.store.Close()) })
-	o.lease, err = o.store.Acquire(t.Context(), relay.Claim{Route: "shop", Owner: "o", TTL: time.Hour, Topics: []string{"orders"}, To: to, Hold: true})
+	o.lease, err = o.store.Acquire(t.Context(), storage.Claim{Route: "shop", Owner: "o", TTL: time.Hour, Topics: []string{"orders"}, To: to, Hold: true})
 	o.check(err)
-	_, err = o.store.Look(t.Context(), relay.Member{Owner: "o", Routes: []string{"shop"}}, time.Hour)
+	_, err = o.store.Look(t.Context(), storage.Member{Owner: "o", Routes: []string{"shop"}}, time.Hour)
 	o.check(err)
 	for _, m := range msgs {
 		for m.Topic == "orders" && len(o.got) == 0 {
@@ -46,19 +47,19 @@ func newServedOutbox(t *testing.T, to string, msgs ...outbox.Message) *servedOut
 }
 
 // park gives the first message an outcome, and blocks the others.
-func (o *servedOutbox) park(first relay.Outcome) {
+func (o *servedOutbox) park(first storage.Outcome) {
 	first.Delivery = o.got[0]
-	outcomes := []relay.Outcome{first}
+	outcomes := []storage.Outcome{first}
 	for _, d := range o.got[1:] {
-		outcomes = append(outcomes, relay.Outcome{Delivery: d, State: outbox.StateBlocked})
+		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateBlocked})
 	}
 	o.check(o.lease.Settle(o.Context(), outcomes))
 }
 
 func (o *servedOutbox) reportOutage() {
 	now := time.Now()
-	outage := relay.Trouble{Route: "shop", Class: "unavailable", Error: "no route to host", Since: now.Add(-time.Hour), Count: 9}
-	o.check(o.store.Report(o.Context(), "o", relay.Report{At: now, Troubles: []relay.Trouble{outage}}))
+	outage := storage.Trouble{Route: "shop", Class: "unavailable", Error: "no route to host", Since: now.Add(-time.Hour), Count: 9}
+	o.check(o.store.Report(o.Context(), "o", storage.Report{At: now, Troubles: []storage.Trouble{outage}}))
 }
 
 // prints runs a command, and checks its output with one expression that must match and one that must not.
@@ -77,7 +78,7 @@ const intervention = `postrider (retry|release|discard)|to retry, release or dis
 
 func TestInAnOutageTheAdviceIsToWait(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", threeOfAKey...)
-	o.park(relay.Outcome{State: outbox.StatePending, RetryAfter: time.Hour})
+	o.park(storage.Outcome{State: stored.StatePending, RetryAfter: time.Hour})
 	o.prints("keys", "only waiting for their turn", intervention)
 	o.reportOutage()
 	o.prints("keys", "waiting for an outage to end", intervention)
@@ -90,15 +91,15 @@ func TestStatusCountsTheBlockedMessagesThatNeedAnOperator(t *testing.T) {
 		msgs = append(msgs, slices.Repeat([]outbox.Message{{Topic: "orders", Key: fmt.Sprint(key)}}, 3)...)
 	}
 	o := newServedOutbox(t, "sqs://q", msgs...)
-	var outcomes []relay.Outcome
+	var outcomes []storage.Outcome
 	for i, d := range o.got {
-		outcome := relay.Outcome{Delivery: d, State: outbox.StateBlocked}
+		outcome := storage.Outcome{Delivery: d, State: stored.StateBlocked}
 		if i%3 == 0 {
-			outcome.State, outcome.RetryAfter = outbox.StatePending, time.Hour
+			outcome.State, outcome.RetryAfter = stored.StatePending, time.Hour
 		}
 		outcomes = append(outcomes, outcome)
 	}
-	outcomes[len(outcomes)-3].State = outbox.StateFailed // of a key that status does not list
+	outcomes[len(outcomes)-3].State = stored.StateFailed // of a key that status does not list
 	o.check(o.lease.Settle(t.Context(), outcomes))
 	o.reportOutage()
 	o.prints("status", `1 message failed, and blocks its key\n +2 messages of that key will wait until you act`, "leave their messages alone")
@@ -106,7 +107,7 @@ func TestStatusCountsTheBlockedMessagesThatNeedAnOperator(t *testing.T) {
 
 func TestShowLeadsFromABlockedMessageToItsBlocker(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", threeOfAKey...)
-	o.park(relay.Outcome{State: outbox.StateFailed, Attempts: 1, Error: "refused"})
+	o.park(storage.Outcome{State: stored.StateFailed, Attempts: 1, Error: "refused"})
 	o.prints("show 0/2", `postrider keys --route shop --key k .*# shows what it waits for`, intervention)
 	o.prints("keys --route shop --key k", `(?s)0/1 +failed +refused.*postrider release 0/1`, "continue automatically")
 }
@@ -125,10 +126,10 @@ func TestTheHeaderCountsOverdueTimers(t *testing.T) {
 }
 
 func TestKeysOffersCommandsForAHeadWithAnError(t *testing.T) {
-	for state, commands := range map[outbox.State][]string{outbox.StateFailed: {"retry", "release", "discard"}, outbox.StateRetrying: {"retry", "discard"}} {
+	for state, commands := range map[stored.State][]string{stored.StateFailed: {"retry", "release", "discard"}, stored.StateRetrying: {"retry", "discard"}} {
 		for _, command := range commands {
 			o := newServedOutbox(t, "sqs://q", threeOfAKey...)
-			o.park(relay.Outcome{State: state, Attempts: 1, RetryAfter: time.Hour, Error: "no such customer"})
+			o.park(storage.Outcome{State: state, Attempts: 1, RetryAfter: time.Hour, Error: "no such customer"})
 			out := o.prints("keys", "has failed|is retrying", "for their turn")
 			if n := strings.Count(out, "    postrider "); n != len(commands) {
 				t.Errorf("%s: %d commands, want %v:\n%s", state, n, commands, out)
@@ -142,20 +143,20 @@ func TestKeysOffersCommandsForAHeadWithAnError(t *testing.T) {
 
 func TestRetriedMessagesAreQueuedAndNotAnError(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", threeOfAKey...)
-	o.park(relay.Outcome{State: outbox.StateFailed, Attempts: 1, Error: "no such customer"})
+	o.park(storage.Outcome{State: stored.StateFailed, Attempts: 1, Error: "no such customer"})
 	o.run(0, "retry --route shop --yes")
 	o.prints("status --check", "NOTE: route shop: 1 message was queued by an operator", "no such customer|"+intervention)
 }
 
 func TestExpiredMessagesGetANote(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", outbox.Message{Topic: "orders"})
-	o.park(relay.Outcome{State: outbox.StateExpired})
+	o.park(storage.Outcome{State: stored.StateExpired})
 	o.prints("status --check", "NOTE: route shop: 1 message expired in the last hour", "No problems")
 }
 
 func TestStatusSpeaksOfHandlersAndWorkers(t *testing.T) {
 	o := newServedOutbox(t, "handler:shop", threeOfAKey...)
-	o.park(relay.Outcome{State: outbox.StateFailed, Attempts: 1, Error: "no such customer"})
+	o.park(storage.Outcome{State: stored.StateFailed, Attempts: 1, Error: "no such customer"})
 	o.prints("status", `(?s)1 worker.*ERROR: handler shop: 1 message failed.*\nHANDLER `, `relay|route shop:`)
 }
 
@@ -166,7 +167,7 @@ func TestStatusStaysShortWithManyRoutesAndTopics(t *testing.T) {
 	}
 	o := newServedOutbox(t, "sqs://q", msgs...)
 	for i := range testsize.Pick(40, 300) {
-		lease, err := o.store.Acquire(t.Context(), relay.Claim{Route: fmt.Sprint("r", i), Owner: "gone", TTL: time.Hour, Topics: []string{"orders"}})
+		lease, err := o.store.Acquire(t.Context(), storage.Claim{Route: fmt.Sprint("r", i), Owner: "gone", TTL: time.Hour, Topics: []string{"orders"}})
 		o.check(err)
 		o.check(lease.Close(t.Context()))
 	}

@@ -13,9 +13,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -90,7 +90,7 @@ func TestPrintedCommandsSelectExactlyTheirTopic(t *testing.T) {
 	for i := range names {
 		msgs[i] = outbox.Message{Topic: "unnamed", Key: strconv.Itoa(i)}
 	}
-	o.fill(msgs, relay.Claim{Route: "shop", Topics: []string{"orders"}})
+	o.fill(msgs, storage.Claim{Route: "shop", Topics: []string{"orders"}})
 	db, err := sql.Open("sqlite", path)
 	o.check(err)
 	defer db.Close()
@@ -126,14 +126,14 @@ func TestPrintedCommandsSelectExactlyTheirRouteKeyAndTenant(t *testing.T) {
 	store, err := sqlitestore.Open(t.Context(), path, sqlitestore.Options{})
 	o.check(err)
 	defer store.Close()
-	var report relay.Report
+	var report storage.Report
 	for _, name := range names {
-		_, err := store.Acquire(t.Context(), relay.Claim{Route: name, Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
+		_, err := store.Acquire(t.Context(), storage.Claim{Route: name, Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
 		o.check(err)
-		report.Backlogs = append(report.Backlogs, relay.Backlog{Route: name, TenantHeader: "tenant",
-			Keys: []relay.BacklogEntry{{Name: name, Messages: 100}}, Tenants: []relay.BacklogEntry{{Name: "t" + name + "t", Messages: 100}}})
+		report.Backlogs = append(report.Backlogs, storage.Backlog{Route: name, TenantHeader: "tenant",
+			Keys: []storage.BacklogEntry{{Name: name, Messages: 100}}, Tenants: []storage.BacklogEntry{{Name: "t" + name + "t", Messages: 100}}})
 	}
-	_, err = store.Look(t.Context(), relay.Member{Owner: "o", Routes: names}, time.Hour)
+	_, err = store.Look(t.Context(), storage.Member{Owner: "o", Routes: names}, time.Hour)
 	o.check(err)
 	o.check(store.Report(t.Context(), "o", report))
 

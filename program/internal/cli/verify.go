@@ -22,7 +22,6 @@ import (
 	"github.com/postrider/postrider/program/internal/display"
 	"github.com/postrider/postrider/program/internal/inboxes"
 	"github.com/postrider/postrider/program/internal/verify"
-	"github.com/postrider/postrider/relay"
 )
 
 type verifyCommand struct {
@@ -266,7 +265,7 @@ func (v *verifyCommand) applySettings(settings *config.Config, c *verify.Check) 
 	c.Start = named.Since
 	c.Ignores = slices.Concat(c.Ignores, named.Ignore)
 	if v.Topic == nil {
-		c.Takes, err = relay.Matcher(named.Topics)
+		c.Takes, err = topics.Matcher(named.Topics)
 	}
 	return at, err
 }

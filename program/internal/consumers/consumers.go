@@ -16,9 +16,9 @@ import (
 	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/inboxes"
-	"github.com/postrider/postrider/relay"
 )
 
 // closeWaits is how long Close waits. Closing a frozen connection takes much longer.
@@ -52,7 +52,7 @@ func New(routes []config.Route) *Set {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	for _, r := range routes {
 		for _, c := range r.Consumers {
-			takes, _ := relay.Matcher(c.Topics) // Load has tried it
+			takes, _ := topics.Matcher(c.Topics) // Load has tried it
 			s.all = append(s.all, &consumer{Consumer: c, route: r.Name, takes: takes, inbox: newRemote(c)})
 		}
 	}

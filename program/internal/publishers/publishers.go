@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/scheme"
 	"github.com/postrider/postrider/largepayload"
@@ -224,7 +225,7 @@ func Route(r *config.Route, publisher outbox.Publisher) relay.Route {
 func retry(route *config.Route) relay.RetryPolicy {
 	r := route.Retry
 	p := relay.RetryPolicy{MaxAttempts: r.MaxAttempts, Initial: r.Initial, Factor: r.Factor, Max: r.Max, Jitter: r.Jitter}
-	if !route.MaxAttemptsSet && p.MaxAttempts == relay.DefaultMaxAttempts {
+	if !route.MaxAttemptsSet && p.MaxAttempts == defaults.MaxAttempts {
 		p.MaxAttempts = 0 // the relay treats an explicit value differently
 	}
 	if p.Jitter == 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -102,7 +103,7 @@ type printingStore struct {
 }
 
 // Acquire takes no shard that another relay has sent to a broker, and none while that is in doubt.
-func (s *printingStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+func (s *printingStore) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	if s.diverts(ctx) {
 		return nil, context.Canceled
 	}

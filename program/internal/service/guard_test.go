@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
 )
@@ -27,7 +28,7 @@ type grantingStore struct {
 	granted int
 }
 
-func (s *grantingStore) Acquire(context.Context, relay.Claim) (relay.Lease, error) {
+func (s *grantingStore) Acquire(context.Context, storage.Claim) (storage.Lease, error) {
 	s.granted++
 	return nil, nil
 }
@@ -38,7 +39,7 @@ func TestAPrintingRelayTakesNoShardAfterItsCheckTimedOut(t *testing.T) {
 		store := &grantingStore{}
 		printing := &printingStore{Store: store, db: unreadableRoutes{err: lookErr}}
 		for shard := range 2 { // they share one look
-			if _, err := printing.Acquire(t.Context(), relay.Claim{Shard: shard}); errors.Is(err, lookErr) != (want == 0) {
+			if _, err := printing.Acquire(t.Context(), storage.Claim{Shard: shard}); errors.Is(err, lookErr) != (want == 0) {
 				t.Errorf("after %v, shard %d: %v", lookErr, shard, err)
 			}
 		}

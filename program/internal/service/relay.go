@@ -19,6 +19,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/connect/login"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"
@@ -270,7 +271,7 @@ func withExitCode(err error) error {
 	if _, ok := errors.AsType[*relay.UnsettledError](err); ok {
 		return &advice.Failure{Code: advice.ExitUnsettled, Err: err}
 	}
-	if _, ok := errors.AsType[*relay.UnreachableError](err); ok {
+	if _, ok := errors.AsType[*storage.UnreachableError](err); ok {
 		return &advice.Failure{Code: advice.ExitConnect, Err: err}
 	}
 	return err

@@ -84,7 +84,7 @@ func (l Limits) MaxLines() int { return l.Shared() / MinEvicted }
 func (l Limits) MaxLists() int { return min(max(l.Slots, fewestLists), mostLists) }
 
 // ReturnedRoom returns how many parked messages the slow flows of a shard may have in memory. It stays well below
-// what a lease hands out of each kind; see relay.Lease.
+// what a lease hands out of each kind; see storage.Lease.
 func (l Limits) ReturnedRoom() int { return max(l.Page/returnedPart, l.Calls/2, minQuota) }
 
 // returnedQuota returns each group's part of ReturnedRoom.

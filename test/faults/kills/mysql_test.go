@@ -9,6 +9,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -45,7 +46,7 @@ func runHandlersOnMySQL(ctx context.Context) error {
 		return err
 	}
 	defer db.Close()
-	db.SetMaxIdleConns(len(handlerTopics) * relay.DefaultConcurrency)
+	db.SetMaxIdleConns(len(handlerTopics) * defaults.Concurrency)
 	store, err := mysqlstore.Open(ctx, database)
 	if err != nil {
 		return err

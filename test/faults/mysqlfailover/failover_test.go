@@ -11,6 +11,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
@@ -123,7 +125,7 @@ func TestCrashThatLosesCommits(t *testing.T) {
 		server := newServer(t, f)
 		s := newScene(t, migrated(t, server.Database(t), shards), 1, time.Minute)
 		s.old.write(burst)
-		released, err := open(t, s.old.login).Acquire(t.Context(), relay.Claim{Route: "released", Owner: "test", TTL: time.Hour, Topics: []string{"none"}})
+		released, err := open(t, s.old.login).Acquire(t.Context(), storage.Claim{Route: "released", Owner: "test", TTL: time.Hour, Topics: []string{"none"}})
 		must(t, err)
 		must(t, released.Close(t.Context()))
 		if changed, err := released.ServerChanged(t.Context()); changed || err != nil {
@@ -182,8 +184,8 @@ func TestFailoverToALaggingReplica(t *testing.T) {
 		failover("the old primary stays, read-only", 1, 30*time.Second, readOnly)
 		failover("the same with two relays", 2, 4*time.Second, readOnly)
 		for round := range testsize.Pick(0, 2) {
-			failover("the old primary hangs", 1+round, relay.DefaultLease, func(s *scene) { s.gate.Deaden() })
-			failover("the proxy closes its connections", 1+round, relay.DefaultLease, func(s *scene) { s.gate.Cut() })
+			failover("the old primary hangs", 1+round, defaults.Lease, func(s *scene) { s.gate.Deaden() })
+			failover("the proxy closes its connections", 1+round, defaults.Lease, func(s *scene) { s.gate.Cut() })
 		}
 		failover("the old primary is killed", 1, time.Minute, func(*scene) { primary.Kill() })
 	})

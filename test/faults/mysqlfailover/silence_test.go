@@ -13,6 +13,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -103,7 +104,7 @@ func TestSlowReadKeepsItsConnection(t *testing.T) {
 				_, _ = to.Write(packet[i : i+1])
 			}
 		}))
-		held, err := store.Acquire(t.Context(), relay.Claim{Route: "main", Owner: "first", TTL: lease, Topics: []string{"**"}})
+		held, err := store.Acquire(t.Context(), storage.Claim{Route: "main", Owner: "first", TTL: lease, Topics: []string{"**"}})
 		must(t, err)
 		_, err = held.Receive(t.Context(), 1)
 		must(t, err)
@@ -132,7 +133,7 @@ func TestSlowStatementOutlastsARefusedConnection(t *testing.T) {
 			return new(net.Dialer).DialContext(ctx, network, address)
 		}
 		store := open(t, login)
-		_, err := store.Acquire(t.Context(), relay.Claim{Route: "main", Owner: "first", TTL: silentLease, Topics: []string{"**"}})
+		_, err := store.Acquire(t.Context(), storage.Claim{Route: "main", Owner: "first", TTL: silentLease, Topics: []string{"**"}})
 		must(t, err)
 		_, err = admin.New(store.Admin()).Pause(t.Context(), "main", "anna", "")
 		must(t, err)

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // lookEvery is how often an operator looks at the backlog. Trends need 2 seconds.
@@ -60,14 +60,14 @@ func (w *world) noteBacklogs(earlier, later *admin.Status, during span) {
 }
 
 // noteDeparture records the outcomes of a settle that began at the given time.
-func (l *lease) noteDeparture(began time.Duration, outcomes []relay.Outcome) {
+func (l *lease) noteDeparture(began time.Duration, outcomes []storage.Outcome) {
 	w := l.store.p.w
 	d := departure{span: span{began, w.now()}}
 	for _, o := range outcomes {
 		switch o.State {
-		case outbox.StateSent:
+		case stored.StateSent:
 			d.sent++
-		case outbox.StateFailed, outbox.StateExpired, outbox.StateScheduled: // until it was read, it counted as due
+		case stored.StateFailed, stored.StateExpired, stored.StateScheduled: // until it was read, it counted as due
 			d.unsent++
 		}
 	}

@@ -3,7 +3,7 @@ package simulation
 import (
 	"fmt"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 // relayCounts checks what the relays say of themselves at rest. The only messages that still wait then are blocked
@@ -74,7 +74,7 @@ func (c *checker) waitingOn(name string) (byKey map[string]int, all int) {
 
 // checkBacklog checks a reported backlog, whose numbers are lower bounds. A key's messages count for the tenant of
 // its first one, so a tenant is compared with the whole route.
-func checkBacklog(b relay.Backlog, byKey map[string]int, all int, wrong func(string, ...any)) {
+func checkBacklog(b storage.Backlog, byKey map[string]int, all int, wrong func(string, ...any)) {
 	const holder = 1 // the failed message that blocks the others
 	for _, key := range b.Keys {
 		if key.Messages > byKey[key.Name]+holder {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // prefetchWait is how long a call may wait for a slot of its handler.
@@ -37,7 +37,7 @@ func newPrefetcher(p *publisher) *prefetcher {
 	if p.ExtraCalls == 0 || p.BatchSize > 0 || takesTurns {
 		return nil
 	}
-	return &prefetcher{publisher: p, slots: make(chan struct{}, cmp.Or(s.Concurrency, relay.DefaultConcurrency))}
+	return &prefetcher{publisher: p, slots: make(chan struct{}, cmp.Or(s.Concurrency, defaults.Concurrency))}
 }
 
 func (f *prefetcher) extraCalls() int {

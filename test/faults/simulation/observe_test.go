@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -21,7 +22,7 @@ type observation struct {
 	status   admin.Status
 	listed   map[listing]admin.Standing
 	replicas []relay.Stats
-	backlogs []relay.Backlog // that the replicas have reported
+	backlogs []storage.Backlog // that the replicas have reported
 }
 
 // listing names a message on a route. The route is empty if none takes the message.

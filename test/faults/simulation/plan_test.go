@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -28,14 +29,14 @@ type plan struct {
 	Steps     []step
 }
 
-func (p plan) lease() time.Duration { return cmp.Or(p.Lease, relay.DefaultLease) }
+func (p plan) lease() time.Duration { return cmp.Or(p.Lease, defaults.Lease) }
 
 // window returns a number of messages that surely fit into a route's part of a relay's memory. Idle shards
 // reserve much of that part.
 func (p plan) window() int {
 	messageBytes := max(1<<10, 2*p.largestPayload())
-	messages := cmp.Or(p.Limits.InFlightMessages, relay.DefaultInFlightMessages)
-	return min(messages, int(cmp.Or(p.Limits.InFlightBytes, relay.DefaultInFlightBytes))/messageBytes) / len(p.Routes) / 3
+	messages := cmp.Or(p.Limits.InFlightMessages, defaults.InFlightMessages)
+	return min(messages, int(cmp.Or(p.Limits.InFlightBytes, defaults.InFlightBytes))/messageBytes) / len(p.Routes) / 3
 }
 
 func (p plan) largestPayload() (bytes int) {
@@ -78,13 +79,13 @@ type route struct {
 	Schedules      []schedule // of the relays that serve it
 }
 
-// takes does not use relay.Matcher, so that the checker shares no code with the relay.
+// takes does not use topics.Matcher, so that the checker shares no code with the relay.
 func (r route) takes(topic string) bool {
 	return !r.Off && (slices.Contains(r.Settings.Topics, topic) || slices.Contains(r.Settings.Topics, "**"))
 }
 
 func (r route) maxAttempts() int {
-	return cmp.Or(r.Settings.Retry.MaxAttempts, relay.DefaultMaxAttempts)
+	return cmp.Or(r.Settings.Retry.MaxAttempts, defaults.MaxAttempts)
 }
 
 // mode selects the optional interfaces of a route's publisher.

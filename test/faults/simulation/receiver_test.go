@@ -11,8 +11,8 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // receiverState is what all relays meet at the receiver of a route. The world's mutex guards it.
@@ -180,7 +180,7 @@ func (p *publisher) occupy(msgs []outbox.Message, run bool) (release func()) {
 	if destination != "" {
 		room -= room / 4
 	}
-	busy := p.Mode == fenced || p.calls[destination] >= cmp.Or(p.Settings.Concurrency, relay.DefaultConcurrency) || *p.held >= room
+	busy := p.Mode == fenced || p.calls[destination] >= cmp.Or(p.Settings.Concurrency, defaults.Concurrency) || *p.held >= room
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -8,10 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // cronRun is a run that a relay has asked the store to enqueue. Its message joins the history if the store does so.
@@ -175,33 +174,33 @@ func (w *world) messageOf(r schedules.Run) *message {
 }
 
 // watchRun sees a run that a lease has received. It needs the world's mutex.
-func (l *lease) watchRun(m *message, d *relay.Delivery) {
+func (l *lease) watchRun(m *message, d *storage.Delivery) {
 	if d.Message.Replay == 0 && !slices.Contains(m.seqs, d.Seq) {
 		m.seqs = append(m.seqs, d.Seq)
 	}
-	if l.firstRuns[m.topic] == nil && d.State == outbox.StatePending && d.Place != relay.PlaceNone {
+	if l.firstRuns[m.topic] == nil && d.State == stored.StatePending && d.Place != storage.PlaceNone {
 		l.firstRuns[m.topic] = m
 	}
 }
 
 // noteSuperseded records an outcome that is about to let a run expire. It needs the world's mutex.
-func (l *lease) noteSuperseded(m *message, o relay.Outcome) {
-	if m.isRun() && o.State == outbox.StateExpired {
+func (l *lease) noteSuperseded(m *message, o storage.Outcome) {
+	if m.isRun() && o.State == stored.StateExpired {
 		m.on[l.route].superseded = true
 	}
 }
 
 // noteSetAside records an outcome that is about to park a run without a result. It needs the world's mutex.
-func (l *lease) noteSetAside(o relay.Outcome) {
+func (l *lease) noteSetAside(o storage.Outcome) {
 	w := l.store.p.w
-	hasNoResult := (o.State == outbox.StatePending || o.State == outbox.StateBlocked) && !stored.IsLeftCall(o.Error)
+	hasNoResult := (o.State == stored.StatePending || o.State == stored.StateBlocked) && !stored.IsLeftCall(o.Error)
 	if m := w.byID[o.Delivery.Message.ID]; m != nil && m.isRun() && hasNoResult {
 		m.on[l.route].setAside = append(m.on[l.route].setAside, w.now())
 	}
 }
 
 // hasBegun says why the store must regard a run as begun, or returns "". It needs the world's mutex.
-func (l *lease) hasBegun(m *message, d *relay.Delivery) string {
+func (l *lease) hasBegun(m *message, d *storage.Delivery) string {
 	switch {
 	case d.Attempts > 0:
 		return "has used an attempt"

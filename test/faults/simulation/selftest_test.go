@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/relay"
 )
 
 // Each case falsifies the record of a healthy run. The checker must notice.
 func TestCheckerNotices(t *testing.T) {
-	list := func(o *observation, m *message, s outbox.State) {
+	list := func(o *observation, m *message, s stored.State) {
 		o.listed[listing{"r", m.id}] = admin.Standing{State: s}
 	}
 	for want, falsify := range map[rule]func(m *message, d *delivery, o *observation){
@@ -39,12 +40,12 @@ func TestCheckerNotices(t *testing.T) {
 		ruleOperator:   func(m *message, _ *delivery, _ *observation) { m.erased = &span{} },
 		ruleReplay:     func(_ *message, d *delivery, _ *observation) { d.actions = []*action{{kind: admin.Replay}} },
 		ruleRetention:  func(m *message, _ *delivery, o *observation) { list(o, m, "") },
-		ruleStalled:    func(m *message, _ *delivery, o *observation) { list(o, m, outbox.StateBlocked) },
+		ruleStalled:    func(m *message, _ *delivery, o *observation) { list(o, m, stored.StateBlocked) },
 		ruleIdle:       func(_ *message, d *delivery, _ *observation) { d.first.from += 2 * longestIdle },
 		ruleShares:     func(_ *message, _ *delivery, o *observation) { o.replicas[0].Routes[0].ShardsHeld = 0 },
 		ruleState:      func(_ *message, d *delivery, _ *observation) { d.first.answer = retryable },
 		ruleCount:      func(_ *message, _ *delivery, o *observation) { o.status.Routes[0].Pending++ },
-		ruleUnreported: func(m *message, _ *delivery, o *observation) { list(o, m, outbox.StateFailed) },
+		ruleUnreported: func(m *message, _ *delivery, o *observation) { list(o, m, stored.StateFailed) },
 		ruleFalseAlarm: func(_ *message, _ *delivery, o *observation) { o.replicas[0].Routes[0].Stuck = true },
 	} {
 		t.Run(string(want), func(t *testing.T) {
@@ -128,11 +129,11 @@ var falsifiedBacklogs = []falsification{
 		joined.span, joined.serving = always, always
 	}},
 	{"lease lost without a fault", ruleLease, twoInABatch, func(first, _ *message) {
-		first.on[0].first.by.losses = []lostLease{{at: time.Second, err: relay.ErrFenced}}
+		first.on[0].first.by.losses = []lostLease{{at: time.Second, err: storage.ErrFenced}}
 	}},
 	{"repeat by a relay that exits with an error", ruleRepeated, twoInABatch, func(first, _ *message) {
 		d := &first.on[0]
-		d.attempts, d.first.by.exitErr = append(d.attempts, d.first), relay.ErrFenced
+		d.attempts, d.first.by.exitErr = append(d.attempts, d.first), storage.ErrFenced
 	}},
 	{"idle below the rate limit", ruleIdle, plan{Routes: oneRoute(relay.Route{Rate: 10}, webhook, receiver{}), Steps: []step{
 		{Do: burst("early", 1, 1)},

@@ -8,8 +8,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/timers"
-	"github.com/postrider/postrider/relay"
 )
 
 // sleepingPause is the pause between two polls of a sleeping relay on PostgreSQL.
@@ -33,9 +33,9 @@ func (s *store) isCalm() bool {
 		return false
 	}
 	status, err := w.db.admin.Status(w.ctx, admin.StatusOptions{})
-	var roster relay.Roster
+	var roster storage.Roster
 	for _, r := range status.Relays {
-		roster.Members = append(roster.Members, relay.Member{Owner: r.Owner, Routes: r.Routes})
+		roster.Members = append(roster.Members, storage.Member{Owner: r.Owner, Routes: r.Routes})
 	}
 	for _, r := range status.Routes {
 		if r.Paused {
@@ -45,7 +45,7 @@ func (s *store) isCalm() bool {
 	return err == nil && describeRoster(roster) == s.lastRoster.Load()
 }
 
-func describeRoster(roster relay.Roster) string {
+func describeRoster(roster storage.Roster) string {
 	parts := slices.Clone(roster.Paused)
 	for _, m := range roster.Members {
 		parts = append(parts, fmt.Sprint(m.Owner, m.Routes))

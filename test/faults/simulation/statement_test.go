@@ -9,10 +9,10 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/storage"
 )
 
-var errNoConnection = &relay.UnreachableError{Err: errors.New("simulated loss of the connection")}
+var errNoConnection = &storage.UnreachableError{Err: errors.New("simulated loss of the connection")}
 
 // statement names a kind of request to the store.
 type statement string

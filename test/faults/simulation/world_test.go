@@ -14,8 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/relay"
 )
 
 // world runs one plan.
@@ -77,7 +77,7 @@ func simulate(t *testing.T, b backend, p plan, o options) (w *world) {
 func newWorld(t *testing.T, b backend, p plan, o options) *world {
 	p.Shards, p.Relays = max(p.Shards, 1), max(p.Relays, 1)
 	if o.timed && !b.fakeTime { // a shorter lease would leave a statement only 200 ms
-		p.Lease = max(p.lease(), relay.DefaultLease)
+		p.Lease = max(p.lease(), defaults.Lease)
 	}
 	w := &world{
 		backend: b, options: o, plan: p, ctx: t.Context(), db: b.create(t, p.Shards),

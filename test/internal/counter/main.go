@@ -25,6 +25,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/outbox"
@@ -47,9 +48,9 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	debug.SetMemoryLimit(2*relay.DefaultInFlightBytes + 64<<20) // as the command does
+	debug.SetMemoryLimit(2*defaults.InFlightBytes + 64<<20) // as the command does
 	route := flag.String("route", "count", "name of the route")
-	sent := flag.Duration("sent", relay.DefaultRetentionSent, "how long sent messages are kept")
+	sent := flag.Duration("sent", defaults.RetentionSent, "how long sent messages are kept")
 	dead := flag.Bool("dead", false, "begin with a broker that is away")
 	sink := flag.String("sink", "", "address of a load.Sink that counts instead")
 	retry := flag.Int("retry", 0, "refuse every Nth message once; 0: none")

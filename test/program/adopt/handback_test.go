@@ -7,10 +7,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/longcalls"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -103,12 +102,12 @@ func TestRejectedMarksRepeatNoCall(t *testing.T) {
 }
 
 // take returns a lease on the route outbox.
-func (r *rig) take() relay.Lease {
+func (r *rig) take() storage.Lease {
 	store := must(poll.New(poll.Config{Pool: r.pool}))(r)
-	return must(store.Acquire(r.Context(), relay.Claim{Route: "outbox", Owner: "a", TTL: time.Hour, Topics: []string{"**"}}))(r)
+	return must(store.Acquire(r.Context(), storage.Claim{Route: "outbox", Owner: "a", TTL: time.Hour, Topics: []string{"**"}}))(r)
 }
 
-func (r *rig) receive(lease relay.Lease, n int) (got []relay.Delivery) {
+func (r *rig) receive(lease storage.Lease, n int) (got []storage.Delivery) {
 	for len(got) < n {
 		got = append(got, must(lease.Receive(r.Context(), n-len(got)))(r)...)
 	}
@@ -124,17 +123,17 @@ func TestHandBackMarksTheRows(t *testing.T) {
 	got := r.receive(lease, 6)
 	r.exec(`UPDATE postrider.cursor SET token = gen_random_uuid()`) // it revokes the lease like a discard, whose command would wait
 	got[4].Seq = got[5].Seq                                         // as after a failover, its number now belongs to another message
-	outcomes := []relay.Outcome{
-		{Delivery: got[0], State: outbox.StateSent},
-		{Delivery: got[1], State: outbox.StateFailed, Attempts: 1, Error: "refused"},
-		{Delivery: got[2], State: outbox.StateRetrying, Attempts: 1, Error: "refused", RetryAfter: time.Hour},
-		{Delivery: got[3], State: outbox.StatePending, Error: stored.CallMarker("a", "1", 0), RetryAfter: time.Hour},
-		{Delivery: got[4], State: outbox.StateSent},
+	outcomes := []storage.Outcome{
+		{Delivery: got[0], State: stored.StateSent},
+		{Delivery: got[1], State: stored.StateFailed, Attempts: 1, Error: "refused"},
+		{Delivery: got[2], State: stored.StateRetrying, Attempts: 1, Error: "refused", RetryAfter: time.Hour},
+		{Delivery: got[3], State: stored.StatePending, Error: stored.CallMarker("a", "1", 0), RetryAfter: time.Hour},
+		{Delivery: got[4], State: stored.StateSent},
 	}
 
 	r.exec(rejectMarks)
 	err := lease.HandBack(t.Context(), outcomes)
-	if _, ok := errors.AsType[*relay.ShardError](err); !ok || !strings.Contains(err.Error(), "change the rows or the constraint") {
+	if _, ok := errors.AsType[*storage.ShardError](err); !ok || !strings.Contains(err.Error(), "change the rows or the constraint") {
 		t.Fatalf("a hand-back against a constraint: %v", err)
 	}
 	r.expect(unsentSQL, "6")
@@ -157,7 +156,7 @@ func TestHandBackAfterAnUndoneAdoption(t *testing.T) {
 	r.adopt("--undo")
 	r.await(leftovers, "")
 	r.exec(`SELECT postrider.enqueue_text('t', 'own', 'k')`)
-	if err := lease.HandBack(t.Context(), []relay.Outcome{{Delivery: r.receive(lease, 1)[0], State: outbox.StateSent}}); err != nil {
+	if err := lease.HandBack(t.Context(), []storage.Outcome{{Delivery: r.receive(lease, 1)[0], State: stored.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	r.expect(`SELECT state FROM postrider.messages`, "sent")

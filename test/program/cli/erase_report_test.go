@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // Relays repeat their last errors in each report. Their clocks may be wrong.
@@ -19,9 +19,9 @@ func TestEraseHidesReportedErrors(t *testing.T) {
 		report := func(age time.Duration) {
 			t.Helper()
 			for _, owner := range []string{"a", "b"} {
-				_, err := store.Look(t.Context(), relay.Member{Owner: owner, Routes: []string{"r"}}, time.Hour)
+				_, err := store.Look(t.Context(), storage.Member{Owner: owner, Routes: []string{"r"}}, time.Hour)
 				if err == nil {
-					err = store.Report(t.Context(), owner, relay.Report{At: then.Add(age), Troubles: []relay.Trouble{
+					err = store.Report(t.Context(), owner, storage.Report{At: then.Add(age), Troubles: []storage.Trouble{
 						{Route: "r", Error: marker, Last: then}, {Route: "r", Error: "later", Last: then.Add(age + time.Hour)},
 					}})
 				}

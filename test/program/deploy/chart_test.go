@@ -24,7 +24,7 @@ import (
 	strict "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/internal/defaults"
 )
 
 const (
@@ -175,7 +175,7 @@ func TestChartObjects(t *testing.T) {
 		"they run on different nodes":         spread.TopologyKey == core.LabelHostname && spread.MaxSkew == 1 && spread.WhenUnsatisfiable == core.DoNotSchedule && onlyRelays(spread.LabelSelector),
 		"a drain takes one at a time":         budget.Spec.MaxUnavailable.IntValue() == 1 && onlyRelays(budget.Spec.Selector),
 		"a rollout starts a new relay first":  relays.Spec.Strategy.RollingUpdate.MaxUnavailable.IntValue() == 0,
-		"a relay has time to stop":            float64(*pod.Spec.TerminationGracePeriodSeconds) > relay.DefaultLease.Seconds()/2+5,
+		"a relay has time to stop":            float64(*pod.Spec.TerminationGracePeriodSeconds) > defaults.Lease.Seconds()/2+5,
 		"and waits for its first messages":    relays.Spec.MinReadySeconds == 30,
 		"port-forward reaches a relay":        slices.Contains(pod.Spec.Containers[0].Env, core.EnvVar{Name: "POSTRIDER_HTTP", Value: "[0.0.0.0]:8080"}),
 		"an outage restarts no relay":         pod.Spec.Containers[0].LivenessProbe.HTTPGet.Path == "/healthz",

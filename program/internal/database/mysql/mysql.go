@@ -19,12 +19,12 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/doctor"
 	"github.com/postrider/postrider/program/internal/tail"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -104,7 +104,7 @@ func (s *server) Admin(ctx context.Context, _ bool) (database.AdminStore, error)
 
 // Store returns an error if the server is read-only. A relay that is already running waits for the
 // primary instead.
-func (s *server) Store(ctx context.Context, _ *slog.Logger) (relay.Store, error) {
+func (s *server) Store(ctx context.Context, _ *slog.Logger) (storage.Store, error) {
 	if err := s.Primary(ctx); err != nil {
 		return nil, err
 	}

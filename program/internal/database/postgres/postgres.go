@@ -25,6 +25,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/wal"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pglogin"
@@ -32,7 +33,6 @@ import (
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/doctor"
 	"github.com/postrider/postrider/program/internal/fleet"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -188,7 +188,7 @@ func (p *DB) Primary(ctx context.Context) error {
 
 // Store returns an error if the server is a standby. A relay that is already running waits
 // for the primary instead.
-func (p *DB) Store(ctx context.Context, logger *slog.Logger) (store relay.Store, err error) {
+func (p *DB) Store(ctx context.Context, logger *slog.Logger) (store storage.Store, err error) {
 	if err := p.Primary(ctx); err != nil {
 		return nil, err
 	}
@@ -216,7 +216,7 @@ func (limitedPool) LimitsAllConnections() {}
 const idlePoll = time.Second
 
 // fleetStore returns a store that only polls, and has one connection while it is idle.
-func (p *DB) fleetStore() (relay.Store, error) {
+func (p *DB) fleetStore() (storage.Store, error) {
 	store, err := poll.New(poll.Config{Pool: p.frugal, Schema: p.Schema, IdleInterval: idlePoll})
 	if err != nil {
 		return nil, err

@@ -20,12 +20,12 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/doctor"
 	"github.com/postrider/postrider/program/internal/prove"
 	"github.com/postrider/postrider/program/internal/tail"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -181,7 +181,7 @@ func (s *sqlite) Migrate(ctx context.Context, o database.Migrating) ([]string, e
 	return applied, db.Close()
 }
 
-func (s *sqlite) Store(ctx context.Context, _ *slog.Logger) (relay.Store, error) {
+func (s *sqlite) Store(ctx context.Context, _ *slog.Logger) (storage.Store, error) {
 	store, err := sqlitestore.Open(ctx, s.c.Database.Path, sqlitestore.Options{})
 	if err != nil {
 		return nil, CannotOpen(s.c, err)

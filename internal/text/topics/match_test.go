@@ -1,10 +1,8 @@
-package relay_test
+package topics
 
 import (
 	"strings"
 	"testing"
-
-	"github.com/postrider/postrider/relay"
 )
 
 func TestCovers(t *testing.T) {
@@ -24,7 +22,7 @@ func TestCovers(t *testing.T) {
 		{"a*", "*", false},
 		{"", "orders", false},
 	} {
-		if got := relay.Covers(strings.Fields(test.old), strings.Fields(test.patterns)); got != test.want {
+		if got := Covers(strings.Fields(test.old), strings.Fields(test.patterns)); got != test.want {
 			t.Errorf("%q cover %q: %v", test.old, test.patterns, got)
 		}
 	}

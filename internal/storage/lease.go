@@ -1,4 +1,4 @@
-package relay
+package storage
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 )
 
 // Lease gives one relay the right to work on one shard of one route. It delivers messages and records their outcomes.
-// Like Store, it is private to Postrider. Receive and Settle may run concurrently, each in one goroutine.
+// Receive and Settle may run concurrently, each in one goroutine.
 //
 // After an error of Receive, Reload, Settle or Recall other than the end of the context, only HandBack, the methods for left
 // calls and Close may follow. The next lease redelivers what was not recorded.
@@ -81,7 +81,7 @@ type Lease interface {
 	LimitParked(messages, calls int)
 	// HadParked returns false only if no message was parked when the lease was taken. It does no I/O.
 	HadParked() bool
-	// ListParked returns up to limit parked messages of an outbox.State whose numbers follow after, in the
+	// ListParked returns up to limit parked messages of an stored.State whose numbers follow after, in the
 	// order of their numbers. It only reads, and may run at the same time as the other methods.
 	ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error)
 	// Recall makes the messages with the given sequence numbers due immediately, if they are

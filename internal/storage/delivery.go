@@ -1,0 +1,151 @@
+package storage
+
+import (
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
+)
+
+// PageBytes limits the size of one page, the result of one call of Receive. A store ends the
+// page after the message that reaches this size. The limit matters when messages are suddenly
+// larger than the ones before.
+const PageBytes = 8 << 20
+
+// Place is a delivery's position in the order of its key. It is unrelated to admin.Place, which
+// is a message reference.
+type Place int8
+
+const (
+	// PlaceNext means that the message follows all earlier messages of its key. It applies to new
+	// messages, and to scheduled messages that have become due.
+	PlaceNext Place = iota
+	// PlaceKept means that the message was parked and closes its key. Either ClosedKeys
+	// counts it, or this lease has settled it with an outcome that closes the key.
+	PlaceKept
+	// PlaceNone means that the message is outside its key's order. It waits for no other message,
+	// and none waits for it. It applies to a replayed message, and to a failed or expired message
+	// that an operator retries after later messages of its key have proceeded.
+	PlaceNone
+)
+
+// Delivery is a message that Receive has returned.
+type Delivery struct {
+	// Message is the message as it was enqueued.
+	Message outbox.Message
+	// Seq is the message's sequence number in its shard.
+	Seq int64
+	// State is StatePending for a message to publish. Do not publish a message with any
+	// other state, but settle it with that state:
+	//   - StateScheduled or StateExpired, by the database's clock
+	//   - StateFailed if the message cannot be read; Error says why
+	//   - StateDiscarded, or StateFailed with Released, if an operator changed the message
+	//   - StateSent if its call succeeded after an earlier lease was released
+	State stored.State
+	// Parked means that the message comes from the parked messages, not from the message table.
+	Parked bool
+	// Again means that the message was due, or had been read, before this lease was taken.
+	// If the previous lease ended in a crash, the message may have been in flight then.
+	Again bool
+	// Streamed means that the message was read from the write-ahead log, and no query has seen its
+	// row yet. Settle needs to know this.
+	Streamed bool
+	// Released means that the message failed, and an operator has unblocked its key.
+	Released bool
+	// Retried means that an operator has retried the message, and it has used no attempt since.
+	Retried bool
+	// Place says for which messages this one waits, and which wait for it.
+	Place Place
+	// Arrival orders the parked messages of a key. It is 0 if the message is not parked.
+	Arrival int64
+	// Attempts is the number of attempts that the message has already used.
+	Attempts int
+	// Error says why the message failed, if State is StateFailed. Otherwise it is empty, unless an earlier
+	// lease was released during the message's call, or its give-up function is next.
+	Error string
+}
+
+// Changed reports whether an operator has already settled the message. In that case the
+// lease only needs to learn of it.
+func (d *Delivery) Changed() bool {
+	return (d.Parked && d.State == stored.StateDiscarded) || d.Released
+}
+
+// WasInterrupted reports whether a call with the message has outlived an earlier lease, and recorded no result.
+func (d *Delivery) WasInterrupted() bool {
+	return d.State != stored.StateSent && (stored.IsLeftCall(d.Error) || strings.HasPrefix(d.Error, stored.UnleasedCall))
+}
+
+// Outcome is the outcome of a delivery.
+type Outcome struct {
+	// Delivery is the message that the outcome is about.
+	Delivery Delivery
+	// State is the new state of the message:
+	//   - Sent: the broker has acknowledged it.
+	//   - Retrying: it is due again after RetryAfter.
+	//   - Failed: it gets no further attempt.
+	//   - Blocked: an earlier message of its key is parked, or was in this same call.
+	//   - Scheduled: it is parked until its NotBefore.
+	//   - Expired: its Expires has passed.
+	//   - Discarded: only for a delivery that had this state.
+	//   - Pending with a RetryAfter: the message is parked until its destination may be back.
+	//   - Pending without a RetryAfter: the message is returned. Nothing is recorded, and
+	//     this lease does not deliver it again.
+	//
+	// If an operator discarded the message while it was in flight, it stays discarded,
+	// unless State is Sent.
+	State stored.State
+	// Kept marks an interim outcome: the message stays in flight, and another outcome follows. The
+	// Delivery of that outcome is Parked. If the lease ends before it, this outcome counts. Kept
+	// is allowed with Retrying, and with Pending that has a RetryAfter.
+	Kept bool
+	// Attempts is the number of attempts used so far, this one included.
+	Attempts int
+	// RetryAfter is the wait until the message is due again. It counts from the settling,
+	// by the database's clock.
+	RetryAfter time.Duration
+	// Error is the human-readable reason. It is empty for Sent.
+	Error string
+	// Class is the text of the error's outbox.Class, if the outcome comes from an attempt that the
+	// broker rejected. Otherwise it is empty.
+	Class string
+	// BrokerID is the ID that the broker gave the message, for Sent.
+	BrokerID string
+
+	Overtaken bool // it is parked as pending, and its key goes on
+}
+
+// Returned reports whether the outcome only returns the message to the store. In that case
+// nothing is recorded.
+func (o *Outcome) Returned() bool { return o.State == stored.StatePending && o.RetryAfter <= 0 }
+
+// ComesAgain reports whether the message is delivered again without an operator, after an attempt or a wait.
+func (o *Outcome) ComesAgain() bool {
+	return o.State == stored.StatePending || o.State == stored.StateRetrying || o.State == stored.StateBlocked
+}
+
+// Parks reports whether the outcome parks a message that came from the message table.
+func (o *Outcome) Parks() bool {
+	return !o.Delivery.Parked && o.State != stored.StateSent && !o.Returned()
+}
+
+// Closes reports whether later messages of the key must wait once the outcome is recorded. hold
+// is Claim.Hold. Implementations of Store use it.
+func (o *Outcome) Closes(hold bool) bool {
+	d := &o.Delivery
+	if d.Message.Key == "" || d.Place == PlaceNone {
+		return false
+	}
+	switch o.State {
+	case stored.StateRetrying, stored.StateBlocked:
+		return true
+	case stored.StatePending:
+		return !o.Returned() && !o.Overtaken
+	case stored.StateFailed:
+		return hold && !d.Released && !schedules.IsRun(&d.Message)
+	default:
+		return false
+	}
+}
