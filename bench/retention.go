@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/bench/contender"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -34,10 +35,10 @@ type cleaning struct {
 func (b *bench) cleanings() []cleaning {
 	log := pgstore.Schema("").Log(0)
 	options := func(o string) string { return `ALTER TABLE ` + log + ` SET (` + o + `)` }
-	var cleaner *pgstore.Cleaner
+	var cleaner *postgres.Cleaner
 	deleting := func(ctx context.Context, pool *pgxpool.Pool, upto int) error {
 		if cleaner == nil || upto <= b.retainedChunk() {
-			cleaner = pgstore.NewCleaner(pool, "", 1)
+			cleaner = postgres.NewCleaner(pool, "", 1)
 		}
 		if _, err := pool.Exec(ctx, `UPDATE postrider.cursor SET pos = $1, seen = pg_snapshot_xmax(pg_current_snapshot())`, upto); err != nil {
 			return err

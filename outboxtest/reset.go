@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -91,7 +92,7 @@ func (l layout) reset(ctx context.Context) error {
 	}
 	names := slices.Concat(dataTables, l.extra)
 	for shard := range shards {
-		names = append(names, pgstore.LogName(shard))
+		names = append(names, postgres.LogName(shard))
 	}
 	for _, name := range names {
 		if err := l.query(ctx, "DELETE FROM "+l.name(name), ignore); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -74,7 +75,7 @@ func (t *tables) read(ctx context.Context, condition string) (all []outbox.Messa
 		return nil, err
 	}
 	for shard := range shards {
-		messages, err := t.query.messages(ctx, fmt.Sprintf(messagesSQL, t.name(pgstore.LogName(shard)), condition))
+		messages, err := t.query.messages(ctx, fmt.Sprintf(messagesSQL, t.name(postgres.LogName(shard)), condition))
 		if err != nil {
 			return nil, fmt.Errorf("read the messages of shard %d: %w", shard, err)
 		}
@@ -104,7 +105,7 @@ func scanMessage(r rows) (m outbox.Message, err error) {
 	err = r.Scan(&m.ID, &m.Topic, &m.Key, &m.Type, &m.ContentType, &headers, &m.Payload,
 		&storedTime{&m.CreatedAt}, &storedTime{&m.NotBefore}, &storedTime{&m.Expires})
 	if headers.Valid && headers.String != "{}" {
-		m.Headers = pgstore.Headers(headers.String)
+		m.Headers = postgres.Headers(headers.String)
 	}
 	return m, err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
@@ -165,16 +165,16 @@ type counter struct {
 	lost atomic.Bool
 }
 
-// Committed implements source.Follower.
-func (c *counter) Committed(rows []storage.Delivery, _ source.LSN, _ uint64, _ time.Duration) {
+// Committed implements postgres.Follower.
+func (c *counter) Committed(rows []storage.Delivery, _ postgres.LSN, _ uint64, _ time.Duration) {
 	for i := range rows {
 		c.sink.MarkPayload(rows[i].Message.Payload)
 	}
 	c.sink.Batch(len(rows))
 }
 
-// Lost implements source.Follower.
+// Lost implements postgres.Follower.
 func (c *counter) Lost() { c.lost.Store(true) }
 
-// Settled implements source.Follower.
-func (*counter) Settled() (source.LSN, bool) { return 0, true }
+// Settled implements postgres.Follower.
+func (*counter) Settled() (postgres.LSN, bool) { return 0, true }

@@ -1,61 +1,43 @@
 package pgstore
 
 import (
-	"context"
-	"errors"
+	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 // DB is a pgx connection or pool, such as *pgx.Conn or *pgxpool.Pool.
-type DB interface {
-	Begin(ctx context.Context) (pgx.Tx, error)
-	BeginTx(ctx context.Context, opts pgx.TxOptions) (pgx.Tx, error)
-	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}
+type DB = postgres.DB
 
-// Querier runs queries. It is a pool, a connection or a transaction.
-type Querier interface {
-	rowQuerier
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-}
+// DefaultSchema is the schema of the tables, unless a setting names another one.
+const DefaultSchema = postgres.DefaultSchema
 
-type rowQuerier interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}
+// Schema is a string: the name of the schema that holds the tables. The name is case-sensitive. The zero
+// value means [DefaultSchema].
+type Schema = postgres.Schema
 
-// write runs work in a transaction, for a caller that does not know how long the relays' leases
-// last. If the caller freezes, the server ends the transaction within a lease.
-func (s Schema) write(ctx context.Context, db DB, mode pgtx.Mode, work func(pgx.Tx) error) error {
-	return pgtx.Run(ctx, db, mode, pgtx.Patience, func(tx pgx.Tx) error {
-		if err := pgtx.FitLeases(ctx, tx, s.Table("cursor")); err != nil {
-			return err
-		}
-		return work(tx)
-	})
-}
-
-// sqlState returns PostgreSQL's code for an error, or "" if it has none.
-func sqlState(err error) string {
-	type stated interface { // pgx and lib/pq
-		error
-		SQLState() string
-	}
-	type fielded interface { // bun's pgdriver
-		error
-		Field(byte) string
-	}
-	if e, ok := errors.AsType[stated](err); ok {
-		return e.SQLState()
-	}
-	if e, ok := errors.AsType[fielded](err); ok {
-		return e.Field('C')
-	}
-	return ""
-}
+// Watchful configures a pool to close unresponsive connections, so that a relay quickly notices
+// that its database is unavailable or has been replaced, as in a failover. Call it after all other
+// settings, and before creating the pool. silence is how long a connection waits for any data from
+// the server. 0 means 5 s.
+//
+// A connection that is waiting for a response and receives nothing for that long is closed. So are
+// the pool's other connections that have received nothing for half of that time, because nothing
+// else reports them as dead when an address moves or the network drops packets.
+//
+// If the relay can reconnect but the new connection times out too, the server is slow rather than
+// unavailable. The timeout then grows to up to four times silence, until no response has been slow
+// for a minute.
+//
+// A connection is also discarded when a statement fails because of statement_timeout, lock_timeout
+// or a read-only transaction. A session keeps the settings that its role or database had when it
+// began, so only a new session picks up corrected ones.
+//
+// A connection that a route's handler acquires with the handler's context has no timeout, and stays
+// open after these errors. It is still closed with the others when one of them times out.
+//
+// Each connection attempt is limited to 5 s, or to connect_timeout if the URL sets it. On Linux, a
+// connection breaks once its packets have been lost for 2 minutes, or for the URL's tcp_user_timeout.
+func Watchful(config *pgxpool.Config, silence time.Duration) { postgres.Watchful(config, silence) }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
@@ -59,7 +60,7 @@ func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error
 		batch.Queue(reshard.LayoutSQL, p.Schema.Name()).QueryRow(func(row pgx.Row) error { return known.scan(row, p.Schema) })
 	}
 	err = tx.SendBatch(ctx, &batch).Close()
-	if code := sqlState(err); code == undefinedObject || code == undefinedTable {
+	if code := postgres.SQLState(err); code == undefinedObject || code == undefinedTable {
 		delete(p.connectionCache(tx), p.cacheKey()) // the tables were replaced
 	}
 	return err
@@ -71,7 +72,7 @@ func (p Pgx) LockKeys(ctx context.Context, tx pgx.Tx, keys []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = tx.Exec(ctx, p.Schema.sql(lockKeysSQL), string(list))
+	_, err = tx.Exec(ctx, p.Schema.SQL(lockKeysSQL), string(list))
 	return err
 }
 
@@ -121,8 +122,8 @@ const insertSQL = `INSERT INTO %s.log_%d (topic, payload, key, type, headers, co
 const undefinedObject = "42704"
 
 // insertStatement returns the statement that inserts into a shard. key is an expression for $3.
-func (s Schema) insertStatement(shard int, key string) string {
-	return fmt.Sprintf(insertSQL, s.quoted(), shard, key)
+func insertStatement(s Schema, shard int, key string) string {
+	return fmt.Sprintf(insertSQL, s.Quoted(), shard, key)
 }
 
 // layoutValidFor is how long a connection uses a number of shards before it reads that again.
@@ -152,7 +153,7 @@ func (l *layout) scan(row pgx.Row, schema Schema) error {
 	}
 	l.inserts, l.readAt = make([]string, shards), time.Now()
 	for shard := range l.inserts {
-		l.inserts[shard] = schema.insertStatement(shard, "$3::pg_catalog.text::"+schema.quoted()+"."+keyType)
+		l.inserts[shard] = insertStatement(schema, shard, "$3::pg_catalog.text::"+schema.Quoted()+"."+keyType)
 	}
 	return nil
 }
@@ -165,7 +166,7 @@ func (p Pgx) layout(ctx context.Context, tx pgx.Tx) (*layout, error) {
 	}
 	if conn := tx.Conn(); conn != nil { // in another encoding, the server would read another key
 		if name := conn.PgConn().ParameterStatus("client_encoding"); name != "UTF8" && name != "" {
-			return nil, clientEncodingError(name)
+			return nil, postgres.ClientEncodingError(name)
 		}
 	}
 	known := &layout{}
@@ -232,13 +233,13 @@ func (s AnySQL) LockKeys(ctx context.Context, tx outbox.SQLTx, keys []string) er
 	if err != nil {
 		return err
 	}
-	return s.call(ctx, tx, s.Schema.sql(lockKeysSQL), string(list))
+	return s.call(ctx, tx, s.Schema.SQL(lockKeysSQL), string(list))
 }
 
 // call runs a statement that calls one of the schema's functions. tx comes from sqltx.Plain.
 func (s AnySQL) call(ctx context.Context, tx outbox.SQLTx, statement string, args ...any) error {
 	_, err := tx.ExecContext(ctx, statement, args...)
-	if code := sqlState(err); code == "3F000" || code == "42883" { // no such schema, no such function
+	if code := postgres.SQLState(err); code == "3F000" || code == "42883" { // no such schema, no such function
 		return fmt.Errorf("%w (schema %s): %w", ErrNoSchema, s.Schema.Name(), err)
 	}
 	return explainOtherDatabase(err)
@@ -293,7 +294,7 @@ func (s DirectSQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Me
 // The second cast is resolved only if it is reached.
 func (s DirectSQL) checkedKey() string {
 	const checked = `CASE WHEN coalesce(pg_catalog.to_regtype(%s), %s::pg_catalog.text::pg_catalog.regtype) IS NOT NULL THEN $3::pg_catalog.text END`
-	return fmt.Sprintf(checked, escapeLiteral(s.Schema.Table(reshard.FirstType(s.Shards))), escapeLiteral(s.Schema.Table(reshard.LaterType(s.Shards))))
+	return fmt.Sprintf(checked, postgres.EscapeLiteral(s.Schema.Table(reshard.FirstType(s.Shards))), postgres.EscapeLiteral(s.Schema.Table(reshard.LaterType(s.Shards))))
 }
 
 func (s DirectSQL) insert(ctx context.Context, tx outbox.SQLTx, m *outbox.Message) error {
@@ -303,10 +304,10 @@ func (s DirectSQL) insert(ctx context.Context, tx outbox.SQLTx, m *outbox.Messag
 	}
 	// The session's client_encoding is unknown. Only a key in ASCII is the same in all encodings.
 	if strings.ContainsFunc(m.Key, func(r rune) bool { return r > unicode.MaxASCII }) {
-		return AnySQL{s.Schema}.call(ctx, tx, s.Schema.sql(enqueueSQL), args...)
+		return AnySQL{s.Schema}.call(ctx, tx, s.Schema.SQL(enqueueSQL), args...)
 	}
-	_, err = tx.ExecContext(ctx, s.Schema.insertStatement(stored.Shard(m.Key, s.Shards), s.checkedKey()), args...)
-	if code := sqlState(err); code == undefinedTable || code == undefinedObject {
+	_, err = tx.ExecContext(ctx, insertStatement(s.Schema, stored.Shard(m.Key, s.Shards), s.checkedKey()), args...)
+	if code := postgres.SQLState(err); code == undefinedTable || code == undefinedObject {
 		return fmt.Errorf("%w (schema %s); if they exist, they do not have %d shards: %s: %w", ErrNoSchema, s.Schema.Name(), s.Shards, shardsAdvice, err)
 	}
 	return explainOtherDatabase(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
@@ -74,7 +75,7 @@ func (s AnySQL) insertPage(ctx context.Context, tx outbox.SQLTx, msgs []outbox.M
 		if err != nil {
 			return err
 		}
-		return s.call(ctx, tx, s.Schema.sql(enqueueSQL), args...)
+		return s.call(ctx, tx, s.Schema.SQL(enqueueSQL), args...)
 	}
 	rows := make([]enqueueRow, len(msgs))
 	for i := range msgs {
@@ -89,7 +90,7 @@ func (s AnySQL) insertPage(ctx context.Context, tx outbox.SQLTx, msgs []outbox.M
 	if err != nil {
 		return err
 	}
-	return s.call(ctx, tx, s.Schema.sql(enqueueManySQL), string(document))
+	return s.call(ctx, tx, s.Schema.SQL(enqueueManySQL), string(document))
 }
 
 const abortSQL = `DO $$ BEGIN RAISE 'postrider: only a part of a list was enqueued, so the transaction cannot commit'; END $$`
@@ -99,7 +100,7 @@ const abortSQL = `DO $$ BEGIN RAISE 'postrider: only a part of a list was enqueu
 func allOrNone(ctx context.Context, tx outbox.SQLTx, statements int, insert func(i int) error) error {
 	for i := range statements {
 		if err := insert(i); err != nil {
-			if i > 0 && sqlState(err) == "" {
+			if i > 0 && postgres.SQLState(err) == "" {
 				abort(ctx, tx)
 			}
 			return err

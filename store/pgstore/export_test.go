@@ -1,50 +1,9 @@
 package pgstore
 
-import (
-	"context"
-	"io/fs"
-
-	"github.com/jackc/pgx/v5"
-
-	"github.com/postrider/postrider/internal/postgres/reshard"
-)
-
-// Migrations are the ones of this version.
-var Migrations fs.FS = migrationFiles
-
-// InboxHolders lets a test choose the idle time.
-var InboxHolders = inboxHolders
+import "github.com/jackc/pgx/v5"
 
 // AgeLayout makes what Pgx knows about the shards on a connection as old as it can get.
 func AgeLayout(conn *pgx.Conn) {
 	known := conn.PgConn().CustomData()[Pgx{}.cacheKey()].(*layout)
 	known.readAt = known.readAt.Add(-layoutValidFor)
-}
-
-// MigrateWith is Migrate of a version that has other migrations.
-func MigrateWith(ctx context.Context, files fs.FS, db DB, opts Options) ([]string, error) {
-	h, err := readHistory(files)
-	if err != nil {
-		return nil, err
-	}
-	return h.migrate(ctx, db, opts)
-}
-
-// StatusWith is ReadStatus of such a version.
-func StatusWith(ctx context.Context, files fs.FS, db DB, schema Schema) (Status, error) {
-	h, err := readHistory(files)
-	if err != nil {
-		return Status{}, err
-	}
-	return h.status(ctx, db, schema)
-}
-
-// PrepareSplit runs only the transactions that come before the main one of a reshard.
-func PrepareSplit(ctx context.Context, db DB, o reshard.Options) error {
-	return (&split{Admin: NewAdmin(db, ""), Options: o}).prepare(ctx)
-}
-
-// UndoSplit cleans up as a failed reshard does.
-func UndoSplit(ctx context.Context, db DB, o reshard.Options) {
-	(&split{Admin: NewAdmin(db, ""), Options: o}).undoPreparation(ctx)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage/places"
 	"github.com/postrider/postrider/internal/storage/sqltx"
@@ -108,7 +109,7 @@ func classifyInboxError(ctx context.Context, err error, broke bool) error {
 	}
 	// The driver also closes the connection when a statement's context ends.
 	ended := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
-	if code := sqlState(err); isServers(code) || code == "" && broke && !ended {
+	if code := postgres.SQLState(err); isServers(code) || code == "" && broke && !ended {
 		// One message may be the cause, for example if its query takes all the memory.
 		return outbox.TimedOut(err)
 	}
@@ -139,13 +140,13 @@ func (i Inbox) Record(ctx context.Context, tx pgx.Tx, consumer string, id uuid.U
 	if contract.IsNoWait(ctx) {
 		return tryRecord(i.Schema, consumer, id, query)
 	}
-	tag, err := tx.Exec(ctx, i.Schema.sql(recordHandledSQL), consumer, id)
+	tag, err := tx.Exec(ctx, i.Schema.SQL(recordHandledSQL), consumer, id)
 	return tag.RowsAffected() == 1, explainNoInbox(i.Schema, err)
 }
 
 // explainNoInbox turns the error about a missing table into ErrNoSchema.
 func explainNoInbox(schema Schema, err error) error {
-	if sqlState(err) == undefinedTable {
+	if postgres.SQLState(err) == undefinedTable {
 		return fmt.Errorf("%w (schema %s)", ErrNoSchema, schema.Name())
 	}
 	return err
@@ -156,7 +157,7 @@ func explainNoInbox(schema Schema, err error) error {
 // implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
 	return forgetInPages(consumer, func() (int64, error) {
-		tag, err := i.DB.Exec(ctx, i.Schema.sql(forgetHandledSQL), consumer, older.Microseconds(), forgetPage)
+		tag, err := i.DB.Exec(ctx, i.Schema.SQL(forgetHandledSQL), consumer, older.Microseconds(), forgetPage)
 		return tag.RowsAffected(), err
 	})
 }
@@ -216,7 +217,7 @@ func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 		done = err == nil
 		return err
 	}))
-	if sqlState(rollbackErr) != "" { // the server says why it has ended the session
+	if postgres.SQLState(rollbackErr) != "" { // the server says why it has ended the session
 		err = fmt.Errorf("%w; the handler returned: %w", rollbackErr, err)
 	}
 	if err != nil && (deadline.expired.Load() || ctx.Err() != nil) {
@@ -264,13 +265,13 @@ func (i SQLInbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uu
 	if contract.IsNoWait(ctx) {
 		return tryRecord(i.Schema, consumer, id, query)
 	}
-	n, err := sqltx.Affected(tx.ExecContext(ctx, i.Schema.sql(recordHandledSQL), consumer, id))
+	n, err := sqltx.Affected(tx.ExecContext(ctx, i.Schema.SQL(recordHandledSQL), consumer, id))
 	return n == 1, explainNoInbox(i.Schema, err)
 }
 
 // Forget deletes the consumer's records that are older than the given duration; see Inbox.Forget.
 func (i SQLInbox) Forget(ctx context.Context, consumer string, older time.Duration) (int64, error) {
 	return forgetInPages(consumer, func() (int64, error) {
-		return sqltx.Affected(i.DB.ExecContext(ctx, i.Schema.sql(forgetHandledSQL), consumer, older.Microseconds(), forgetPage))
+		return sqltx.Affected(i.DB.ExecContext(ctx, i.Schema.SQL(forgetHandledSQL), consumer, older.Microseconds(), forgetPage))
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
@@ -20,7 +21,7 @@ import (
 // tryRecordAllSQL is like tryRecordBatchSQL. It only counts the new IDs, because a role would need to read the table for
 // them. It waits less for a held record, because that delays the others. Its transaction ends with it.
 const tryRecordAllSQL = `WITH try AS MATERIALIZED (
-		SELECT pg_try_advisory_xact_lock(` + recordLockKey + `) AS free, set_config('lock_timeout', '20ms', true)),
+		SELECT pg_try_advisory_xact_lock(` + postgres.RecordLockKey + `) AS free, set_config('lock_timeout', '20ms', true)),
 	added AS (` + insertRecordsSQL + ` RETURNING 1)
 	SELECT free, (SELECT count(*) FROM added) FROM try`
 
@@ -57,7 +58,7 @@ func (i Inbox) RecordAll(ctx context.Context, consumer string, ids []uuid.UUID) 
 // queueRecords adds the statement that inserts the records. It counts the new ones in added.
 func (i Inbox) queueRecords(batch *pgx.Batch, consumer string, ids []uuid.UUID, added *int) {
 	texts := uuid.UUIDs(ids).Strings()
-	query := batch.Queue(i.Schema.sql(tryRecordAllSQL), consumer, texts[0], i.Schema.Name(), strings.Join(texts, ","))
+	query := batch.Queue(i.Schema.SQL(tryRecordAllSQL), consumer, texts[0], i.Schema.Name(), strings.Join(texts, ","))
 	query.QueryRow(func(row pgx.Row) error {
 		var free bool
 		if err := row.Scan(&free, added); err != nil || free {

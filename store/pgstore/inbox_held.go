@@ -3,13 +3,12 @@ package pgstore
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 // An INSERT cannot skip a row that another transaction is inserting, and nobody can see whose row
@@ -20,19 +19,13 @@ import (
 // So a short lock_timeout ends the wait for any other record. Each step of a statement reads the
 // result of the one before, which fixes their order.
 const (
-	recordLockKey = `hashtextextended('postrider inbox ' || $3::text || ' ' || $1::text || ' ' || $2::uuid::text, 0)`
-
 	tryLockSQL = `WITH try AS MATERIALIZED (
-		SELECT pg_try_advisory_xact_lock(` + recordLockKey + `) AS free, set_config('lock_timeout', '250ms', true), usual
+		SELECT pg_try_advisory_xact_lock(` + postgres.RecordLockKey + `) AS free, set_config('lock_timeout', '250ms', true), usual
 		FROM (SELECT current_setting('lock_timeout') AS usual OFFSET 0) AS before)`
 
 	tryRecordSQL = tryLockSQL + `,
 		added AS (INSERT INTO {s}.inbox (consumer, id) SELECT $1::text, $2::uuid FROM try WHERE free ON CONFLICT DO NOTHING RETURNING 1)
 		SELECT free, n > 0, set_config('lock_timeout', usual, true) FROM try, (SELECT count(*) AS n FROM added) AS counted`
-
-	recordHolderSQL = `SELECT pid, l.virtualtransaction, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), ` + sessionStateSQL + `, a.xact_start
-		FROM pg_locks AS l JOIN pg_stat_activity AS a USING (pid)
-		WHERE l.granted AND l.locktype = 'advisory' AND a.datname = current_database() AND (l.classid::bigint << 32 | l.objid::bigint) = ` + recordLockKey
 )
 
 // The codes of a wait for a lock that has failed (PostgreSQL documentation, "Error Codes").
@@ -44,7 +37,7 @@ const (
 // tryRecord is Record for contract.WithNoWait. query runs a statement in the handler's transaction.
 func tryRecord(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
 	var r recordResult
-	r.scan(query(schema.sql(tryRecordSQL), consumer, id, schema.Name()))
+	r.scan(query(schema.SQL(tryRecordSQL), consumer, id, schema.Name()))
 	return r.explain(schema, consumer, id, query)
 }
 
@@ -61,22 +54,13 @@ func (r *recordResult) scan(row pgx.Row) {
 
 // explain turns the result into that of Record.
 func (r recordResult) explain(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
-	if code := sqlState(r.err); code == recordLockTimeout || code == recordDeadlock {
+	if code := postgres.SQLState(r.err); code == recordLockTimeout || code == recordDeadlock {
 		return false, contract.ErrRecordHeld
 	}
 	if r.err != nil || r.free {
 		return r.first, explainNoInbox(schema, r.err)
 	}
-	var l locker
-	var began *time.Time
-	if query(recordHolderSQL, consumer, id, schema.Name()).Scan(&l.PID, &l.id, &l.Application, &l.User, &l.State, &began) != nil {
-		return false, contract.ErrRecordHeld // most likely it has just ended
-	}
-	if l.State == storefindings.AwaitsStandby {
-		return false, fmt.Errorf("%w: its commit waits for a synchronous standby, so bring that back", contract.ErrRecordHeld)
-	}
-	l.Since = valueOrZero(began)
-	return false, fmt.Errorf("%w: %s; if that process is frozen, resume or stop it, or run: %s", contract.ErrRecordHeld, l.Holder, l.transaction().EndSQL())
+	return false, postgres.ExplainHeldRecord(schema, consumer, id, query)
 }
 
 // insertRecordsSQL inserts the IDs in $4, of which $2 is the first. It follows the query "try".
@@ -94,7 +78,7 @@ func tryRecordBatch(schema Schema, consumer string, batch *contract.Batch, query
 	ids := uuid.UUIDs(batch.IDs).Strings()
 	var result recordResult
 	var added, restoredTimeout string
-	row := query(schema.sql(tryRecordBatchSQL), consumer, ids[0], schema.Name(), strings.Join(ids, ","))
+	row := query(schema.SQL(tryRecordBatchSQL), consumer, ids[0], schema.Name(), strings.Join(ids, ","))
 	result.err = row.Scan(&result.free, &added, &restoredTimeout)
 	batch.New = nil
 	for text := range strings.FieldsSeq(added) {

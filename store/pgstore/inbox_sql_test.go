@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/testkit/conformance"
@@ -16,12 +14,6 @@ import (
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
-
-func sqlInbox(t testing.TB, pool *pgxpool.Pool) pgstore.SQLInbox {
-	db := stdlib.OpenDBFromPool(pool)
-	t.Cleanup(func() { _ = db.Close() })
-	return pgstore.SQLInbox{DB: db}
-}
 
 func TestSQLInbox(t *testing.T) {
 	testsize.Slow(t)

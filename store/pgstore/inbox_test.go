@@ -7,14 +7,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/testkit/conformance"
-	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/internal/testkit/pooltest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -68,42 +64,5 @@ func TestInboxWhoseServerShutsDown(t *testing.T) {
 	err := handle(t.Context(), outbox.Message{ID: uuid.New()})
 	if err == nil || outbox.ClassOf(err) != outbox.ClassUnavailable {
 		t.Errorf("%v, want an error of class unavailable", err)
-	}
-}
-
-// open returns a pool on an empty database of the test's own.
-func open(t testing.TB) *pgxpool.Pool {
-	t.Helper()
-	return poolAt(t, pgtest.Database(t))
-}
-
-func migrated(t testing.TB, opts pgstore.Options) *pgxpool.Pool {
-	t.Helper()
-	return poolAt(t, pgtemplate.Migrated(t, opts))
-}
-
-func poolAt(t testing.TB, url string) *pgxpool.Pool {
-	t.Helper()
-	pool, err := pgxpool.New(t.Context(), url+"&pool_max_conns=20")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if pooltest.Returned(t, func() int { return int(pool.Stat().AcquiredConns()) }) {
-			pool.Close() // it would wait forever for a leaked connection
-		}
-	})
-	return pool
-}
-
-// execer is a pool, a connection or a transaction.
-type execer interface {
-	Exec(context.Context, string, ...any) (pgconn.CommandTag, error)
-}
-
-func exec(t testing.TB, db execer, sql string, args ...any) {
-	t.Helper()
-	if _, err := db.Exec(t.Context(), sql, args...); err != nil {
-		t.Fatalf("%s: %v", sql, err)
 	}
 }

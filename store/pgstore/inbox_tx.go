@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
@@ -93,7 +94,7 @@ func (i Inbox) runHandler(ctx context.Context, message *contract.Transaction, fn
 		return closed || isBroken(err), err
 	}
 	rollbackErr := tx.Tx.Rollback(ctx)
-	if sqlState(rollbackErr) != "" { // the server says why it has ended the session
+	if postgres.SQLState(rollbackErr) != "" { // the server says why it has ended the session
 		err = fmt.Errorf("%w; the handler returned: %w", rollbackErr, err)
 	}
 	return closed || isBroken(rollbackErr), err
@@ -132,7 +133,7 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 	var batch pgx.Batch
 	batch.BeginTx(pgx.TxOptions{})
 	id := message.ID.String() // pgx encodes a uuid.UUID through driver.Valuer, which is much slower
-	batch.Queue(i.Schema.sql(tryRecordSQL), message.Consumer, id, i.Schema.Name())
+	batch.Queue(i.Schema.SQL(tryRecordSQL), message.Consumer, id, i.Schema.Name())
 	results := conn.SendBatch(ctx, &batch)
 	tx.Tx, tx.record = results.Tx(), &record
 	if _, err = results.Exec(); err == nil {
@@ -223,7 +224,7 @@ func (tx endedTx) classify(ctx context.Context, query func(context.Context, stri
 // exceededLimit returns the setting that has ended the transaction, or "".
 func (tx endedTx) exceededLimit(ctx context.Context, query func(context.Context, string, ...any) pgx.Row) (setting string) {
 	// The codes are in PostgreSQL's "Error Codes". PgBouncer has one code for all errors; the texts are in its janitor.c.
-	code, text := sqlState(tx.err), tx.err.Error()
+	code, text := postgres.SQLState(tx.err), tx.err.Error()
 	fromPooler := code == "08P01" || (tx.broke && strings.Contains(text, "08P01")) // the handler may not have wrapped it
 	switch {
 	case code == "25P03":

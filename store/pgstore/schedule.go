@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
@@ -33,15 +34,15 @@ func (p Pgx) Schedule(ctx context.Context, tx pgx.Tx, timer outbox.Timer) error 
 	if err != nil {
 		return err
 	}
-	_, err = tx.Exec(ctx, p.Schema.sql(scheduleSQL), args...)
-	return p.Schema.explainTimerCall(err)
+	_, err = tx.Exec(ctx, p.Schema.SQL(scheduleSQL), args...)
+	return explainTimerCall(p.Schema, err)
 }
 
 // Cancel implements outbox.Scheduler. The error wraps ErrNoSchema if a migration is missing.
 func (p Pgx) Cancel(ctx context.Context, tx pgx.Tx, topic, key, eventType string) (bool, error) {
-	tag, err := tx.Exec(ctx, p.Schema.sql(cancelSQL), topic, key, eventType)
+	tag, err := tx.Exec(ctx, p.Schema.SQL(cancelSQL), topic, key, eventType)
 	if err != nil {
-		return false, p.Schema.explainTimerCall(err)
+		return false, explainTimerCall(p.Schema, err)
 	}
 	return tag.RowsAffected() > 0, nil
 }
@@ -56,8 +57,8 @@ func (s AnySQL) Schedule(ctx context.Context, tx outbox.SQLTx, timer outbox.Time
 	if err != nil {
 		return err
 	}
-	_, err = tx.ExecContext(ctx, s.Schema.sql(scheduleSQL), args...)
-	return explainOtherDatabase(s.Schema.explainTimerCall(err))
+	_, err = tx.ExecContext(ctx, s.Schema.SQL(scheduleSQL), args...)
+	return explainOtherDatabase(explainTimerCall(s.Schema, err))
 }
 
 // Cancel implements outbox.Scheduler. The error wraps ErrNoSchema if a migration is missing.
@@ -66,8 +67,8 @@ func (s AnySQL) Cancel(ctx context.Context, tx outbox.SQLTx, topic, key, eventTy
 	if err != nil {
 		return false, err
 	}
-	rows, err := sqltx.Affected(tx.ExecContext(ctx, s.Schema.sql(cancelSQL), topic, key, eventType))
-	return rows > 0, explainOtherDatabase(s.Schema.explainTimerCall(err))
+	rows, err := sqltx.Affected(tx.ExecContext(ctx, s.Schema.SQL(cancelSQL), topic, key, eventType))
+	return rows > 0, explainOtherDatabase(explainTimerCall(s.Schema, err))
 }
 
 // Schedule is like AnySQL.Schedule.
@@ -97,11 +98,11 @@ func timerArgs(timer *outbox.Timer) ([]any, error) {
 }
 
 // explainTimerCall adds the remedy to an error of scheduleSQL or cancelSQL.
-func (s Schema) explainTimerCall(err error) error {
-	switch sqlState(err) {
+func explainTimerCall(s Schema, err error) error {
+	switch postgres.SQLState(err) {
 	case "3F000", undefinedFunction: // no such schema, no such function
 		return fmt.Errorf("%w (schema %s has no timers): %w", ErrNoSchema, s.Name(), err)
-	case insufficientPrivilege:
+	case postgres.InsufficientPrivilege:
 		return fmt.Errorf("%w; grant this role the writer's role of 'postrider migrate print --roles'", err)
 	}
 	return err

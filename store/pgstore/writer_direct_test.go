@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/storage/sqltx"
+	"github.com/postrider/postrider/internal/testkit/pgrig"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -18,7 +19,7 @@ import (
 func TestDirectSQL(t *testing.T) {
 	t.Parallel()
 	pool := migrated(t, pgstore.Options{Shards: 2})
-	db := stdlib.OpenDBFromPool(setDatabase(t, pool, "client_encoding = LATIN1"))
+	db := stdlib.OpenDBFromPool(pgrig.SetDatabase(t, pool, "client_encoding = LATIN1"))
 	defer db.Close()
 	enqueue := func(with pgstore.DirectSQL, key string) error {
 		return sqltx.InTx(t.Context(), db, func(tx *sql.Tx) error {

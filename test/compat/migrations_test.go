@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +18,8 @@ var repository = os.DirFS("../..")
 // migrationFiles returns the paths of one migration's files in the repository.
 func migrationFiles(t *testing.T, dialect string, number int) []string {
 	t.Helper()
-	store := map[string]string{"postgres": "pgstore", "sqlite": "sqlitestore", "mysql": "mysqlstore"}[dialect]
-	paths, err := fs.Glob(repository, fmt.Sprintf("store/%s/migrations/%04d_*", store, number))
+	store := map[string]string{"postgres": "internal/postgres", "sqlite": "store/sqlitestore", "mysql": "store/mysqlstore"}[dialect]
+	paths, err := fs.Glob(repository, fmt.Sprintf("%s/migrations/%04d_*", store, number))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,6 +38,7 @@ func TestReleasedMigrationsAreUnchanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	folder := regexp.MustCompile(`\S+/`) // a file may move
 	var got []string
 	for dialect, last := range schemaVersions[latest] {
 		for i := range last {
@@ -45,12 +47,12 @@ func TestReleasedMigrationsAreUnchanged(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				got = append(got, fmt.Sprintf("%x  %s\n", sha256.Sum256(text), path))
+				got = append(got, fmt.Sprintf("%x  %s\n", sha256.Sum256(text), folder.ReplaceAllString(path, "")))
 			}
 		}
 	}
 	slices.Sort(got)
-	if diff := cmp.Diff(slices.Sorted(strings.Lines(string(recorded))), got); diff != "" {
+	if diff := cmp.Diff(slices.Sorted(strings.Lines(folder.ReplaceAllString(string(recorded), ""))), got); diff != "" {
 		t.Errorf("released migrations have changed; add a new one instead (-released +now):\n%s", diff)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -145,7 +145,7 @@ func TestDocumentedMigrationTools(t *testing.T) {
 				if err := tool.run(t.Context(), conn, string(file)); err != nil {
 					t.Fatal(err)
 				}
-				if status, err := pgstore.ReadStatus(t.Context(), pool, ""); err != nil || len(status.Pending) > 0 {
+				if status, err := postgres.ReadStatus(t.Context(), pool, ""); err != nil || len(status.Pending) > 0 {
 					t.Errorf("%+v, %v", status, err)
 				}
 			})

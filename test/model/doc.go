@@ -88,7 +88,7 @@
 // # How to change it
 //
 // One file is one package of the product, or part of it: poll.go is internal/postgres/poll,
-// lease.go and parked.go are store/pgstore, session.go is relay, postgres.go the
+// lease.go and parked.go are internal/postgres, session.go is relay, postgres.go the
 // server. Change the function that has the name of the one in the code, or names
 // it in its comment; put what it keeps into state; say in canonical.go when it
 // cannot matter any more, or the states multiply. Every rule

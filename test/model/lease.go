@@ -1,6 +1,6 @@
 package model
 
-// This file is store/pgstore: the cursor's row and its token.
+// This file is internal/postgres: the cursor's row and its token.
 
 // locked reports whether a transaction that is open has updated the cursor's
 // row, so that others who want to have to wait.

@@ -1,6 +1,6 @@
 package model
 
-// This file is store/pgstore's parked messages.
+// This file is internal/postgres's parked messages.
 
 // park writes the outcomes that concern parked, then decides for each key that
 // was touched which of its blocked messages are due.

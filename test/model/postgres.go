@@ -74,7 +74,7 @@ func (w *Writer) keys() (bits uint8) {
 	return bits &^ 1
 }
 
-// tail is what pgstore.Tails says of the sequence.
+// tail is what postgres.Tails says of the sequence.
 func (m *model) tail(s *state) uint8 {
 	if s.last == 0 && m.is(NeverCalled) {
 		return 1

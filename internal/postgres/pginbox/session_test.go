@@ -7,9 +7,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pginbox"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 func check(t *testing.T, err error) {
@@ -21,7 +21,7 @@ func check(t *testing.T, err error) {
 
 func TestOnlyAnIdleSessionOfTheCallIsEnded(t *testing.T) {
 	ctx := t.Context()
-	pool, err := pgxpool.New(ctx, pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
+	pool, err := pgxpool.New(ctx, pgtemplate.Migrated(t, postgres.Options{Shards: 1}))
 	check(t, err)
 	defer pool.Close()
 	skipped, locked := uuid.New(), uuid.New()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 const (
@@ -57,12 +57,12 @@ const obstacleSQL = `(SELECT CASE
 	) AS triggers (fires, may_notify))`
 
 // obstacleOf returns obstacleSQL for a schema, and its argument.
-func obstacleOf(schema pgstore.Schema) (sql, quoted string) {
-	return fmt.Sprintf(string(obstacleSQL), schema.Table("meta")), pgstore.Identifier(schema.Name())
+func obstacleOf(schema postgres.Schema) (sql, quoted string) {
+	return fmt.Sprintf(string(obstacleSQL), schema.Table("meta")), postgres.Identifier(schema.Name())
 }
 
 // Find returns what keeps the connection from listening, or producers from notifying.
-func Find(ctx context.Context, conn *pgx.Conn, schema pgstore.Schema) (Obstacle, error) {
+func Find(ctx context.Context, conn *pgx.Conn, schema postgres.Schema) (Obstacle, error) {
 	sql, quoted := obstacleOf(schema)
 	var found string
 	var server uint32
@@ -76,7 +76,7 @@ func Find(ctx context.Context, conn *pgx.Conn, schema pgstore.Schema) (Obstacle,
 }
 
 // GrantSQL removes the obstacle NoPrivileges.
-func GrantSQL(schema pgstore.Schema) string {
+func GrantSQL(schema postgres.Schema) string {
 	return fmt.Sprintf("GRANT SELECT, UPDATE ON SEQUENCE %s TO PUBLIC; GRANT EXECUTE ON FUNCTION %s TO PUBLIC",
 		schema.Table("wake_budget"), schema.Table("idle_state"))
 }
@@ -89,7 +89,7 @@ func Listen(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // Await returns when a notification for the schema arrives.
-func Await(ctx context.Context, conn *pgx.Conn, schema pgstore.Schema) error {
+func Await(ctx context.Context, conn *pgx.Conn, schema postgres.Schema) error {
 	for {
 		n, err := conn.WaitForNotification(ctx)
 		if err != nil {
@@ -107,7 +107,7 @@ func Await(ctx context.Context, conn *pgx.Conn, schema pgstore.Schema) error {
 const briefCommitSQL = `SELECT set_config('synchronous_commit', 'off', true), set_config('lock_timeout', '1s', true)`
 
 // Arm makes the next commit notify, and sends a test notification. It does neither if that commit would not notify.
-func Arm(ctx context.Context, db pgstore.DB, schema pgstore.Schema) error {
+func Arm(ctx context.Context, db postgres.DB, schema postgres.Schema) error {
 	obstacle, quoted := obstacleOf(schema)
 	sql := briefCommitSQL + `, setval(($1::text || '.wake_budget')::regclass, 1), pg_notify($2, $3)
 		WHERE pg_notification_queue_usage() <= 0.5 AND ` + obstacle + ` = ''`
@@ -116,7 +116,7 @@ func Arm(ctx context.Context, db pgstore.DB, schema pgstore.Schema) error {
 }
 
 // Notify sends a test notification, and changes nothing.
-func Notify(ctx context.Context, db pgstore.DB, schema pgstore.Schema) error {
+func Notify(ctx context.Context, db postgres.DB, schema postgres.Schema) error {
 	_, err := db.Exec(ctx, briefCommitSQL+`, pg_notify($1, $2)`, channel, schema.Name())
 	return err
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // A message that waits may be a number only, and its row in the log may be hidden from
@@ -23,7 +23,7 @@ func TestAParkedMessageThatIsHiddenIsNotGone(t *testing.T) {
 	o := newOutboxRig(t, openPool(t), "hidden parked", 1, "route")
 	o.useOtherRole("parked")
 	o.exec(`SELECT {s}.enqueue('t', 'x', key => 'k') FROM generate_series(1, 3)`)
-	cursor, err := pgstore.Acquire(t.Context(), o.relayPool, o.schema, storage.Claim{Route: "route", Owner: "a", TTL: time.Minute, Topics: []string{"**"}}, nil)
+	cursor, err := postgres.Acquire(t.Context(), o.relayPool, o.schema, storage.Claim{Route: "route", Owner: "a", TTL: time.Minute, Topics: []string{"**"}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestAParkedMessageThatIsHiddenIsNotGone(t *testing.T) {
 	waiting := storage.Delivery{Seq: 1, State: stored.StatePending, Parked: true, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
 	for _, d := range []storage.Delivery{inFlight, waiting} {
 		outcome := storage.Outcome{Delivery: d, State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Minute, Error: "refused"}
-		if _, err := cursor.Settle(t.Context(), pgstore.Progress{Pos: 3}, []storage.Outcome{outcome}); !refusedByTable(err) {
+		if _, err := cursor.Settle(t.Context(), postgres.Progress{Pos: 3}, []storage.Outcome{outcome}); !refusedByTable(err) {
 			t.Errorf("settling number %d without its content: %v", d.Seq, err)
 		}
 	}
@@ -73,7 +73,7 @@ func TestCleaningWhileRowsAreHidden(t *testing.T) {
 				VALUES ('route', 0, 1, gen_random_uuid(), 'a', '-infinity', '{**}', 0, 0, pg_current_xact_id())`)
 			cleanLeaves := func(want int) {
 				t.Helper()
-				_, err := pgstore.NewCleaner(o.relayPool, o.schema, 1).Clean(t.Context(), storage.Retention{Sent: time.Nanosecond, Failed: storage.Keep})
+				_, err := postgres.NewCleaner(o.relayPool, o.schema, 1).Clean(t.Context(), storage.Retention{Sent: time.Nanosecond, Failed: storage.Keep})
 				if left := o.count(`SELECT count(*) FROM {s}.log_0`); left != want {
 					t.Fatalf("%d messages are left, want %d: %v", left, want, err)
 				}

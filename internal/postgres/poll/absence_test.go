@@ -15,10 +15,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // hiding is something that keeps a relay from seeing messages of log_0 that are
@@ -198,7 +198,7 @@ func (o *outboxRig) useOtherRole(suffix string) string {
 
 func (o *outboxRig) findings() []admin.Finding {
 	o.t.Helper()
-	status, err := pgstore.NewAdmin(o.pool, o.schema).Status(o.t.Context(), admin.StatusOptions{})
+	status, err := postgres.NewAdmin(o.pool, o.schema).Status(o.t.Context(), admin.StatusOptions{})
 	if err != nil {
 		o.t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 // checkAddressEvery is the shortest pause between two checks of followAddress. The longest is half
@@ -74,7 +74,7 @@ func startOfPrimary(ctx context.Context, c *pgxpool.Config) (started time.Time, 
 }
 
 // resetPool makes new statements run on new connections, if the pool can do that.
-func resetPool(db pgstore.DB) {
+func resetPool(db postgres.DB) {
 	if pool, ok := db.(contract.ResettablePool); ok {
 		pool.Reset()
 	}

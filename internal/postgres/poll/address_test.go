@@ -8,16 +8,16 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 func TestARelayWarnsIfItsPoolCannotFollowThePrimary(t *testing.T) {
 	t.Parallel()
 	o := newOutboxRig(t, openPool(t), "wrapped", 1)
-	for pool, want := range map[pgstore.DB]int{o.pool: 0, struct{ *pgxpool.Pool }{o.pool}: 0, struct{ pgstore.DB }{o.pool}: 1} {
+	for pool, want := range map[postgres.DB]int{o.pool: 0, struct{ *pgxpool.Pool }{o.pool}: 0, struct{ postgres.DB }{o.pool}: 1} {
 		store, err := poll.New(poll.Config{Pool: pool, Schema: o.schema})
 		if err != nil {
 			t.Fatal(err)

@@ -9,15 +9,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/captured"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // loadAdopted finds out whether the lease has to write the status column of an adopted table.
-func (l *lease) loadAdopted(ctx context.Context, db pgstore.DB, route string) error {
+func (l *lease) loadAdopted(ctx context.Context, db postgres.DB, route string) error {
 	type sameOrigin int64
 	all, err := batching.Read(ctx, &l.store.batches, sameOrigin(l.cursor.Origin), func(ctx context.Context) ([]*adopted.Table, error) {
 		return adopted.All(ctx, db, l.store.cfg.Schema.Name())
@@ -75,7 +75,7 @@ func (l *lease) markArgs(outcomes []storage.Outcome) []any {
 }
 
 // explainMarkError describes an error of markSQL. It returns nil if the adoption was undone, and the lease marks nothing any more.
-func (l *lease) explainMarkError(ctx context.Context, db pgstore.DB, err error) error {
+func (l *lease) explainMarkError(ctx context.Context, db postgres.DB, err error) error {
 	rejection, answered := errors.AsType[*pgconn.PgError](err)
 	if !answered {
 		return err

@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 func (w *world) wantAtMost(most int, query string) {
@@ -62,7 +62,7 @@ func TestReadsAndSettlesDoNotScanAReplay(t *testing.T) {
 	for i := range n {
 		op.Seqs = append(op.Seqs, int64(i+1))
 	}
-	if _, err := pgstore.NewAdmin(w.pool, "").Change(t.Context(), op, &admin.Entry{Action: "replay"}); err != nil {
+	if _, err := postgres.NewAdmin(w.pool, "").Change(t.Context(), op, &admin.Entry{Action: "replay"}); err != nil {
 		t.Fatal(err)
 	}
 	var read, unpark, settings atomic.Value

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // errAltered means that the lease must load its state again. The sequence or the server may not
@@ -100,7 +100,7 @@ func (s *Store) inspectShared(ctx context.Context, w *watch, shard int) error {
 	return s.unlessRecent(ctx, w, &w.inspections[shard], func() error {
 		err := s.unlessRecent(ctx, w, &w.serverInspection, func() error { return s.inspectServer(ctx) })
 		if err == nil {
-			err = pgstore.CheckLog(ctx, s.cfg.Pool, s.cfg.Schema, shard)
+			err = postgres.CheckLog(ctx, s.cfg.Pool, s.cfg.Schema, shard)
 		}
 		if err == nil && s.rowsHidden.Swap(false) {
 			// A session keeps the plan of a statement, together with the row security policies that
@@ -136,11 +136,11 @@ func (s *Store) unlessRecent(ctx context.Context, w *watch, last *inspection, in
 }
 
 func (s *Store) inspectServer(ctx context.Context) error {
-	if _, err := pgstore.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema); err != nil {
+	if _, err := postgres.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema); err != nil {
 		return err
 	}
-	err := pgstore.CheckServer(ctx, s.cfg.Pool, s.cfg.Schema)
-	if errors.Is(err, pgstore.ErrStandby) {
+	err := postgres.CheckServer(ctx, s.cfg.Pool, s.cfg.Schema)
+	if errors.Is(err, postgres.ErrStandby) {
 		// The address may lead to the primary by now, but open connections stay with the
 		// standby.
 		resetPool(s.cfg.Pool)
@@ -186,7 +186,7 @@ func (w *watch) lookForChanges(ctx context.Context) error {
 		logs[l.reader.shard] = l.cursor.Log
 	}
 	w.mu.Unlock()
-	changed, err := pgstore.Changed(ctx, w.db, w.schema, logs)
+	changed, err := postgres.Changed(ctx, w.db, w.schema, logs)
 	if changed {
 		w.recordLogsChanged()
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // producers enqueues from several sessions at once until it is told to stop, and
@@ -85,7 +85,7 @@ func (c *producers) stop() {
 // problems is what status says of the log.
 func (o *outboxRig) problems() []admin.LogProblem {
 	o.t.Helper()
-	status, err := pgstore.NewAdmin(o.pool, o.schema).Status(o.t.Context(), admin.StatusOptions{})
+	status, err := postgres.NewAdmin(o.pool, o.schema).Status(o.t.Context(), admin.StatusOptions{})
 	if err != nil {
 		o.t.Fatal(err)
 	}
@@ -200,7 +200,7 @@ func TestLogSpoiledBeforeTheStart(t *testing.T) {
 // changed since. It reads nothing before.
 func TestSequenceAlteredAfterAnInspection(t *testing.T) {
 	t.Parallel()
-	pool, store := migrated(t, pgstore.Options{Shards: 1})
+	pool, store := migrated(t, postgres.Options{Shards: 1})
 	claim := storage.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}}
 	receive := func() error {
 		lease, err := store.Acquire(t.Context(), claim)

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/conformance"
@@ -38,8 +38,8 @@ func TestStoreWithAStream(t *testing.T) {
 	var schemas atomic.Int64
 	var begun atomic.Uint64
 	conformance.Store(t, pgxHarness(func(t testing.TB, shards int) testOutbox {
-		schema := pgstore.Schema(fmt.Sprint(quotedSchema, schemas.Add(1)))
-		if _, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Schema: schema, Shards: shards}); err != nil {
+		schema := postgres.Schema(fmt.Sprint(quotedSchema, schemas.Add(1)))
+		if _, err := postgres.Migrate(t.Context(), pool, postgres.Options{Schema: schema, Shards: shards}); err != nil {
 			t.Fatal(err)
 		}
 		stream, err := wal.New(wal.Config{Pool: pool, Conn: &pool.Config().ConnConfig.Config, Schema: schema})
@@ -90,13 +90,13 @@ const quotedSchema = `Out"box 1`
 // testOutbox is a migrated schema without messages.
 type testOutbox struct {
 	pool   *pgxpool.Pool
-	schema pgstore.Schema
-	stream source.Stream // nil: the store only polls
+	schema postgres.Schema
+	stream postgres.Stream // nil: the store only polls
 }
 
 // clonedOutbox returns an outbox in a new database.
 func clonedOutbox(t testing.TB, shards int) testOutbox {
-	url := pgtemplate.Migrated(t, pgstore.Options{Schema: quotedSchema, Shards: shards})
+	url := pgtemplate.Migrated(t, postgres.Options{Schema: quotedSchema, Shards: shards})
 	return testOutbox{pool: poolAt(t, url), schema: quotedSchema}
 }
 
@@ -171,7 +171,7 @@ func harness[Tx any](t testing.TB, o testOutbox) conformance.Harness[Tx] {
 		Store:             store(),
 		Second:            func(testing.TB) storage.Store { return store() },
 		ConcurrentWriters: true,
-		Admin:             pgstore.NewAdmin(pool, schema),
+		Admin:             postgres.NewAdmin(pool, schema),
 		SetPaused: func(ctx context.Context, route string, paused bool) error {
 			_, err := pool.Exec(ctx, `INSERT INTO `+schema.Table("route")+` (name, paused_at) VALUES ($1, CASE WHEN $2 THEN now() END)
 				ON CONFLICT (name) DO UPDATE SET paused_at = excluded.paused_at`, route, paused)

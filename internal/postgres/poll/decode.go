@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // binaryResults requests every column in PostgreSQL's binary format. The decoder uses these
@@ -30,7 +30,7 @@ type decoder struct {
 	// averageRowBytes is the number of bytes in a row of the last page.
 	averageRowBytes int
 
-	log pgstore.LogDecoder
+	log postgres.LogDecoder
 }
 
 // begin prepares for a statement that returns about n rows.
@@ -61,40 +61,40 @@ func (d *decoder) end() readResult {
 		slices.SortFunc(result.rows, func(a, b storage.Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
 	}
 	for i := range result.rows {
-		result.rows[i].State = pgstore.StateAt(d.serverNow, &result.rows[i].Message)
+		result.rows[i].State = postgres.StateAt(d.serverNow, &result.rows[i].Message)
 	}
 	return result
 }
 
 // addRow adds the current row to the result.
 func (d *decoder) addRow(rows pgx.Rows) error {
-	if fields := rows.FieldDescriptions(); fields[pgstore.LogSeq].Format != pgx.BinaryFormatCode {
-		return d.addTextRow(rows, len(fields) > pgstore.LogXid)
+	if fields := rows.FieldDescriptions(); fields[postgres.LogSeq].Format != pgx.BinaryFormatCode {
+		return d.addTextRow(rows, len(fields) > postgres.LogXid)
 	}
 	values := rows.RawValues()
-	seq, err := pgstore.BinaryNumber(values[pgstore.LogSeq])
+	seq, err := postgres.BinaryNumber(values[postgres.LogSeq])
 	if err != nil {
 		return err
 	}
 	if seq == 0 {
-		now, err := pgstore.BinaryTime(values[pgstore.LogCreatedAt])
+		now, err := postgres.BinaryTime(values[postgres.LogCreatedAt])
 		if err != nil {
 			return fmt.Errorf("the server's clock: %w", err)
 		}
-		return d.setSnapshot(string(values[pgstore.LogTopic]), string(values[pgstore.LogKey]), string(values[pgstore.LogType]), now)
+		return d.setSnapshot(string(values[postgres.LogTopic]), string(values[postgres.LogKey]), string(values[postgres.LogType]), now)
 	}
 	m := d.appendRow(seq)
 	if _, err := d.log.Decode(values, m); err != nil {
 		return err
 	}
-	if len(values) > pgstore.LogXid {
-		xid, err := pgstore.BinaryNumber(values[pgstore.LogXid])
+	if len(values) > postgres.LogXid {
+		xid, err := postgres.BinaryNumber(values[postgres.LogXid])
 		if err != nil {
 			return err
 		}
 		d.setXid(seq, uint64(xid))
 	}
-	d.bytes += len(m.Payload) + len(values[pgstore.LogHeaders])
+	d.bytes += len(m.Payload) + len(values[postgres.LogHeaders])
 	return nil
 }
 
@@ -119,7 +119,7 @@ func (d *decoder) addTextRow(rows pgx.Rows, withXid bool) error {
 	}
 	m.NotBefore, m.Expires = notBefore.Time, expires.Time
 	if headers != nil {
-		m.Headers = pgstore.Headers(string(headers))
+		m.Headers = postgres.Headers(string(headers))
 	}
 	*d.appendRow(seq) = m
 	if withXid {

@@ -5,12 +5,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/prove/planted"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Polling continues beside the stream, because the stream pauses while the server syncs its disk. A lease with
@@ -50,7 +49,7 @@ const (
 //   - It has read past the tail that a poll found after the lease began to follow.
 //   - No number up to that tail is missing.
 type feed struct {
-	stream source.Stream // nil if there is none
+	stream postgres.Stream // nil if there is none
 	// wake holds one value when there is something to do for a lease that has joined.
 	wake chan struct{}
 
@@ -71,12 +70,12 @@ type feed struct {
 // streamedPart describes messages that the stream has handed over. The lease has handed them
 // out, after they came by the stream or by a poll.
 type streamedPart struct {
-	from       source.LSN // the stream handed over everything before it earlier
+	from       postgres.LSN // the stream handed over everything before it earlier
 	streamedAt time.Time
 	numbers    numset.Set
 }
 
-// subscription is the lease's source.Follower. It holds what the stream has handed over and
+// subscription is the lease's postgres.Follower. It holds what the stream has handed over and
 // the lease has not taken yet.
 type subscription struct {
 	lease   *lease
@@ -94,20 +93,20 @@ type subscription struct {
 // batch holds the arguments of one call to Committed.
 type batch struct {
 	rows       []storage.Delivery
-	from       source.LSN
+	from       postgres.LSN
 	streamedAt time.Time
 	xidLimit   uint64
 }
 
-// Committed queues the rows and wakes the lease. It implements source.Follower.
-func (s *subscription) Committed(rows []storage.Delivery, from source.LSN, next uint64, late time.Duration) {
+// Committed queues the rows and wakes the lease. It implements postgres.Follower.
+func (s *subscription) Committed(rows []storage.Delivery, from postgres.LSN, next uint64, late time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lost {
 		return
 	}
 	for i := range rows {
-		s.queuedBytes += source.Size(&rows[i].Message)
+		s.queuedBytes += postgres.MessageSize(&rows[i].Message)
 	}
 	s.queuedRows += len(rows)
 	s.queue = append(s.queue, batch{rows, from, time.Now(), next})
@@ -119,10 +118,10 @@ func (s *subscription) Committed(rows []storage.Delivery, from source.LSN, next 
 }
 
 // Origin returns where the lease's numbers come from. A stream from another server must not feed
-// the lease. See source.Follower.
+// the lease. See postgres.Follower.
 func (s *subscription) Origin() int64 { return s.lease.cursor.Origin }
 
-// Lost makes the lease leave the stream. It implements source.Follower.
+// Lost makes the lease leave the stream. It implements postgres.Follower.
 func (s *subscription) Lost() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,8 +136,8 @@ func (s *subscription) markLost() {
 }
 
 // Settled returns the position up to which the lease needs no write-ahead log. It implements
-// source.Follower.
-func (s *subscription) Settled() (upTo source.LSN, all bool) {
+// postgres.Follower.
+func (s *subscription) Settled() (upTo postgres.LSN, all bool) {
 	l := s.lease
 	l.mu.Lock() // guards parts; always locked before s.mu
 	defer l.mu.Unlock()
@@ -297,7 +296,7 @@ func (l *lease) takeStreamed(ctx context.Context) error {
 		for i := range b.rows {
 			seq := b.rows[i].Seq
 			switch {
-			case seq <= 0 || seq >= pgstore.FarNumber:
+			case seq <= 0 || seq >= postgres.FarNumber:
 				continue // somebody has chosen this number by hand
 			case seq > l.pos:
 				l.gaps.addStreamed(l.pos+1, seq-1)

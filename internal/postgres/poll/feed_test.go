@@ -9,18 +9,18 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 // hangingDB makes each query wait for its error.
 type hangingDB struct {
-	pgstore.DB
+	postgres.DB
 	answer chan error
 }
 
 func (db hangingDB) Query(context.Context, string, ...any) (pgx.Rows, error) { return nil, <-db.answer }
 
-func joinedLease(db pgstore.DB) *lease {
+func joinedLease(db postgres.DB) *lease {
 	return &lease{watch: newWatch(db, "", 1, newPace(Config{})), notices: make(chan notice, 1), feed: feed{joined: true, wake: make(chan struct{}, 1)}}
 }
 

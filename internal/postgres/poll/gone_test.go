@@ -11,11 +11,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Somebody deletes the cursors of a route that starts now, while messages wait:
@@ -172,7 +172,7 @@ func TestAnotherProcessMaySendEverythingAgain(t *testing.T) {
 func TestARemovedRouteBeginsAnew(t *testing.T) {
 	t.Parallel()
 	r := newGoneRig(t, "removed")
-	operators := admin.New(pgstore.NewAdmin(r.pool, r.schema))
+	operators := admin.New(postgres.NewAdmin(r.pool, r.schema))
 	if _, err := operators.RemoveRoute(t.Context(), "route", true, "anna", ""); err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -51,7 +52,7 @@ type outboxRig struct {
 	t         *testing.T
 	pool      *pgxpool.Pool
 	relayPool *pgxpool.Pool // the relay's; nil: pool
-	schema    pgstore.Schema
+	schema    postgres.Schema
 	routes    map[string]*sink // by name; each takes everything
 	lease     time.Duration
 	limits    relay.Limits
@@ -63,8 +64,8 @@ type outboxRig struct {
 
 func newOutboxRig(t *testing.T, pool *pgxpool.Pool, schema string, shards int, routes ...string) *outboxRig {
 	t.Helper()
-	o := &outboxRig{t: t, pool: pool, schema: pgstore.Schema(schema), routes: map[string]*sink{}, lease: 15 * time.Second}
-	if _, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Schema: o.schema, Shards: shards}); err != nil {
+	o := &outboxRig{t: t, pool: pool, schema: postgres.Schema(schema), routes: map[string]*sink{}, lease: 15 * time.Second}
+	if _, err := postgres.Migrate(t.Context(), pool, postgres.Options{Schema: o.schema, Shards: shards}); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range routes {

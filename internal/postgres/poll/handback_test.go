@@ -11,12 +11,12 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // leaseWithMessage returns a lease that has received one message. It is short, so its waits for locks are, too.
@@ -102,7 +102,7 @@ func TestSingleRunSendsTheFollowersOfALeftCall(t *testing.T) {
 				}
 				w.enqueue(w.pool, "k", "discarded")
 				discard := admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "route", Places: []admin.Place{{Seq: 4}}}}
-				if _, err := admin.New(pgstore.NewAdmin(w.pool, pgstore.DefaultSchema)).Act(t.Context(), discard); err != nil {
+				if _, err := admin.New(postgres.NewAdmin(w.pool, postgres.DefaultSchema)).Act(t.Context(), discard); err != nil {
 					t.Error(err)
 				}
 			})

@@ -13,13 +13,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // fork is a database whose history can divide. It is also a pool with connections to both halves.
@@ -113,7 +112,7 @@ func (f *fork) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
 
 var forkClaim = storage.Claim{Route: "route", Owner: "reader", TTL: time.Minute, Topics: []string{"**"}}
 
-func (f *fork) acquire(stream source.Stream) storage.Lease {
+func (f *fork) acquire(stream postgres.Stream) storage.Lease {
 	t := f.old.tb
 	store, err := poll.New(poll.Config{Pool: f, Stream: stream})
 	must(t, err)
@@ -251,7 +250,7 @@ func TestAnActionNamesMessagesOfOneHistory(t *testing.T) {
 		w.park(w.acquire(), stored.StateRetrying, time.Hour)
 	}
 	before := f.next.state()
-	store := misledAdmin{pgstore.NewAdmin(f, ""), f}
+	store := misledAdmin{postgres.NewAdmin(f, ""), f}
 	discard := admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "route"}, DryRun: true}
 	dry, err := admin.New(store).Act(t.Context(), discard)
 	must(t, err)
@@ -265,7 +264,7 @@ func TestAnActionNamesMessagesOfOneHistory(t *testing.T) {
 
 // misledAdmin fails over just before the first change.
 type misledAdmin struct {
-	*pgstore.Admin
+	*postgres.Admin
 	f *fork
 }
 
@@ -283,7 +282,7 @@ func TestAnActionStaysInOneHistory(t *testing.T) {
 	f.next.park(f.next.acquire(), stored.StateRetrying, time.Hour)
 	f.next.exec(`INSERT INTO postrider.audit (who, action, route, count) VALUES ('another', 'resume', 'route', 0)`)
 	before := f.next.state()
-	_, err := pgstore.NewAdmin(&failingOver{f, 1}, "").RemoveRoute(t.Context(), "route", true, &admin.Entry{Action: "remove"})
+	_, err := postgres.NewAdmin(&failingOver{f, 1}, "").RemoveRoute(t.Context(), "route", true, &admin.Entry{Action: "remove"})
 	if err == nil || f.next.state() != before {
 		t.Errorf("the removal returned %v, and left %s", err, f.next.state())
 	}
@@ -313,7 +312,7 @@ func TestCleaningStaysInOneHistory(t *testing.T) {
 		must(t, err)
 		w.exec(`INSERT INTO postrider.retention (shard, low, done) VALUES (0, 0, 150) ON CONFLICT (shard) DO UPDATE SET done = 150`)
 	}
-	cleaner := pgstore.NewCleaner(&failingOver{f, 1}, "", 1)
+	cleaner := postgres.NewCleaner(&failingOver{f, 1}, "", 1)
 	for range 2 {
 		_, err := cleaner.Clean(t.Context(), storage.Retention{Sent: time.Nanosecond, Failed: storage.Keep})
 		must(t, err)

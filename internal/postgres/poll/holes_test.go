@@ -11,17 +11,17 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 func (w *world) reshard(shards int) {
 	w.tb.Helper()
 	o := reshard.Options{Shards: shards, MaxPause: time.Minute, Timeout: maxWait, Progress: func(int64) {}, Waiting: func(string) {}}
-	if _, err := pgstore.NewAdmin(w.pool, "").Resharder().Run(w.tb.Context(), o); err != nil {
+	if _, err := postgres.NewAdmin(w.pool, "").Resharder().Run(w.tb.Context(), o); err != nil {
 		w.tb.Fatal(err)
 	}
 }

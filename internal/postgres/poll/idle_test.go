@@ -11,12 +11,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // countingPool counts statements by what they are for.
@@ -56,7 +56,7 @@ type idleLeases struct {
 }
 
 func newIdleLeases(t *testing.T) *idleLeases {
-	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, pgstore.Options{Shards: 4}))
+	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, postgres.Options{Shards: 4}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ func TestAnotherLeaseAsksWhenOneEnds(t *testing.T) {
 func TestCleaningNothingTakesOneCall(t *testing.T) {
 	t.Parallel()
 	i := newIdleLeases(t)
-	cleaned, err := pgstore.NewCleaner(i.db, pgstore.DefaultSchema, 4).Clean(t.Context(), storage.Retention{Sent: time.Hour, Failed: time.Hour})
+	cleaned, err := postgres.NewCleaner(i.db, postgres.DefaultSchema, 4).Clean(t.Context(), storage.Retention{Sent: time.Hour, Failed: time.Hour})
 	if cleaned.More || err != nil {
 		t.Errorf("got %+v and %v", cleaned, err)
 	}

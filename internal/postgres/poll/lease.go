@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/dueorder"
 	"github.com/postrider/postrider/internal/storage/inflight"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 const (
@@ -44,7 +44,7 @@ type lease struct {
 	store    *Store
 	watch    *watch
 	match    func(string) bool
-	cursor   *pgstore.Cursor
+	cursor   *postgres.Cursor
 	reader   *reader
 	reloader *reader // only Reload uses it
 	logTable string
@@ -106,7 +106,7 @@ type lease struct {
 	watchedUntil time.Time
 }
 
-func newLease(s *Store, w *watch, claim storage.Claim, match func(string) bool, c *pgstore.Cursor) *lease {
+func newLease(s *Store, w *watch, claim storage.Claim, match func(string) bool, c *postgres.Cursor) *lease {
 	l := &lease{
 		store: s, watch: w, match: cachingMatch(match), cursor: c,
 		reader:   newReader(s.cfg.Pool, s.cfg.Schema, claim.Route, claim.Shard, c.Token()),
@@ -167,15 +167,15 @@ func (l *lease) Close(ctx context.Context) error {
 	return err
 }
 
-func (l *lease) routeShard() pgstore.RouteShard {
-	return pgstore.RouteShard{Route: l.reader.route, Shard: l.reader.shard}
+func (l *lease) routeShard() postgres.RouteShard {
+	return postgres.RouteShard{Route: l.reader.route, Shard: l.reader.shard}
 }
 
 // checkTail returns an error if the sequence is behind the reading position. New messages
 // would then get numbers that already count as done.
 func (l *lease) checkTail(ctx context.Context) error {
 	shard := l.reader.shard
-	tails, err := pgstore.Tails(ctx, l.cursor.DB(), l.store.cfg.Schema, []int{shard})
+	tails, err := postgres.Tails(ctx, l.cursor.DB(), l.store.cfg.Schema, []int{shard})
 	if err != nil {
 		return err
 	}

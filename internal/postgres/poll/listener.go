@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgwake"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 
 // lendingPool is a pool from which a listener can take a connection.
 type lendingPool interface {
-	pgstore.DB
+	postgres.DB
 	Acquire(context.Context) (*pgxpool.Conn, error)
 	Stat() *pgxpool.Stat
 }
@@ -34,7 +34,7 @@ type lendingPool interface {
 // usual pace.
 type listener struct {
 	pool     lendingPool
-	schema   pgstore.Schema
+	schema   postgres.Schema
 	ctx      context.Context // ends with the listener
 	stop     context.CancelFunc
 	watchdog *time.Timer // see abandonedAfter
@@ -49,7 +49,7 @@ type listener struct {
 	heardAt   time.Time // when the latest notification came, whoever had sent it
 }
 
-func startListener(pool lendingPool, schema pgstore.Schema, changed func()) *listener {
+func startListener(pool lendingPool, schema postgres.Schema, changed func()) *listener {
 	l := &listener{pool: pool, schema: schema, beganAt: time.Now(), lastSilent: time.Now(), changed: changed}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.watchdog = time.AfterFunc(abandonedAfter, l.stop)
@@ -64,7 +64,7 @@ func startListener(pool lendingPool, schema pgstore.Schema, changed func()) *lis
 func (l *listener) run() error {
 	ctx, cancel := context.WithTimeout(l.ctx, pgwake.TestTimeout)
 	defer cancel()
-	// pgstore.Watchful lets only a handler's connection be silent.
+	// postgres.Watchful lets only a handler's connection be silent.
 	pooled, err := l.pool.Acquire(contract.WithHandler(ctx))
 	if err != nil {
 		return err

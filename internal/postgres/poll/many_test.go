@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/conformance"
@@ -20,7 +21,7 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-func migrated(t *testing.T, options pgstore.Options) (*pgxpool.Pool, *poll.Store) {
+func migrated(t *testing.T, options postgres.Options) (*pgxpool.Pool, *poll.Store) {
 	t.Helper()
 	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, options))
 	if err != nil {
@@ -38,7 +39,7 @@ func migrated(t *testing.T, options pgstore.Options) (*pgxpool.Pool, *poll.Store
 // many others there are.
 func TestALeaseOfManyEnds(t *testing.T) {
 	testsize.Slow(t)
-	pool, store := migrated(t, pgstore.Options{Shards: 1})
+	pool, store := migrated(t, postgres.Options{Shards: 1})
 	const leases, ended = 150, 140
 	errs := make([]chan error, leases)
 	ctx, stop := context.WithCancel(t.Context())
@@ -77,7 +78,7 @@ func TestALeaseOfManyEnds(t *testing.T) {
 
 // Every route of a relay is served, however many there are.
 func TestManyRoutes(t *testing.T) {
-	pool, store := migrated(t, pgstore.Options{})
+	pool, store := migrated(t, postgres.Options{})
 	conformance.ManyRoutes(t, store, testsize.Pick(25, defaults.MaxRoutes), 5*time.Minute, func() {
 		err := pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
 			return outbox.NewWriter(pgstore.Pgx{}).Enqueue(t.Context(), tx, outbox.Message{Topic: "orders"})

@@ -6,24 +6,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // handStream is a stream that hands over only what the test tells it to. A real
 // server's stream misses nothing on demand.
 type handStream struct {
 	mu       sync.Mutex
-	follower source.Follower
+	follower postgres.Follower
 }
 
 func (s *handStream) Live() bool { return true }
 
-func (s *handStream) Follow(_ int, f source.Follower) (leave func()) {
+func (s *handStream) Follow(_ int, f postgres.Follower) (leave func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.follower = f
@@ -45,7 +44,7 @@ func (s *handStream) handLate(d storage.Delivery, late time.Duration) {
 // never silent for long enough to wait for a poll.
 func TestMessageMissedByABusyStream(t *testing.T) {
 	t.Parallel()
-	pool, _ := migrated(t, pgstore.Options{Shards: 1})
+	pool, _ := migrated(t, postgres.Options{Shards: 1})
 	stream := &handStream{}
 	store, err := poll.New(poll.Config{Pool: pool, Stream: stream})
 	if err != nil {
@@ -105,7 +104,7 @@ func TestMessageMissedByABusyStream(t *testing.T) {
 func TestIdleStreamNeedsFewPolls(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	pool, _ := migrated(t, pgstore.Options{Shards: 1})
+	pool, _ := migrated(t, postgres.Options{Shards: 1})
 	db := &countingPool{Pool: pool}
 	stream := &handStream{}
 	store, err := poll.New(poll.Config{Pool: db, Stream: stream})

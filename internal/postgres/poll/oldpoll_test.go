@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // heldPoll holds the answer to the next poll for new numbers back, once armed.
@@ -101,7 +101,7 @@ func TestAPollOlderThanThePage(t *testing.T) {
 
 func TestANewLeaseReadsBeforeItPolls(t *testing.T) {
 	t.Parallel()
-	pool, _ := migrated(t, pgstore.Options{Shards: 1})
+	pool, _ := migrated(t, postgres.Options{Shards: 1})
 	if _, err := pool.Exec(t.Context(), `SELECT postrider.enqueue('t', '')`); err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // After a page that is not full, the position moves to the tail, and the numbers without a row become gaps. So
@@ -38,8 +38,8 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 	}
 
 	last := int64(maxNumber)
-	if pos < pgstore.FarNumber && l.tail < pgstore.FarNumber {
-		last = pgstore.FarNumber - 1 // somebody has chosen any greater number by hand
+	if pos < postgres.FarNumber && l.tail < postgres.FarNumber {
+		last = postgres.FarNumber - 1 // somebody has chosen any greater number by hand
 	}
 	began := l.StoreTime()
 	needProof := inline && l.reader.needProof

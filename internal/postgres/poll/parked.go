@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 // LimitParked implements storage.Lease.
@@ -42,13 +42,13 @@ func (l *lease) mayBeDue(ctx context.Context) (bool, error) {
 	if expected || len(l.reader.places) == 0 {
 		return true, nil
 	}
-	ask := func(ctx context.Context, of []pgstore.RouteShard) map[int]bool {
-		due, _ := pgstore.DueSoon(ctx, l.watch.db, l.watch.schema, of, lookForParkedEvery) // the reads report an error
+	ask := func(ctx context.Context, of []postgres.RouteShard) map[int]bool {
+		due, _ := postgres.DueSoon(ctx, l.watch.db, l.watch.schema, of, lookForParkedEvery) // the reads report an error
 		return maps.Collect(slices.All(due))
 	}
 	at := l.routeShard()
 	due, err := batching.Do(ctx, &l.store.batches, "due", at, ask, func() (bool, error) {
-		due, known := ask(ctx, []pgstore.RouteShard{at})[0]
+		due, known := ask(ctx, []postgres.RouteShard{at})[0]
 		return due || !known, nil
 	})
 	l.mu.Lock()
@@ -59,7 +59,7 @@ func (l *lease) mayBeDue(ctx context.Context) (bool, error) {
 	return due, err
 }
 
-func (l *lease) readDue(ctx context.Context, q pgstore.DueQuery) (pgstore.DuePage, error) {
+func (l *lease) readDue(ctx context.Context, q postgres.DueQuery) (postgres.DuePage, error) {
 	sent := time.Now()
 	page, err := l.cursor.ReadDue(ctx, q)
 	if err == nil {
@@ -85,7 +85,7 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 	l.mu.Lock()
 	l.readParkedNow = false
 	version := l.parkedVersion
-	q := pgstore.DueQuery{Limit: min(max, l.parked.Window()), Except: slices.Collect(l.parked.All()), First: l.parked.Order()[0]}
+	q := postgres.DueQuery{Limit: min(max, l.parked.Window()), Except: slices.Collect(l.parked.All()), First: l.parked.Order()[0]}
 	for band := range q.Room {
 		q.Room[band] = l.parked.Room(band)
 	}

@@ -7,10 +7,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // While other routes read the shard, a lease joins their queue only if a parked message is due.
@@ -22,7 +22,7 @@ func TestAnIdleLeaseDoesNotQueueToRead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
+	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, postgres.Options{Shards: 1}))
 	must(err)
 	defer pool.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Messages that wait for a failed one go out in order, though the sequence that gives
@@ -69,7 +69,7 @@ func TestASequenceOfPlacesThatIsBehindKeepsTheOrder(t *testing.T) {
 				}
 				lease = acquire()
 			}
-			operators := admin.New(pgstore.NewAdmin(w.pool, pgstore.DefaultSchema))
+			operators := admin.New(postgres.NewAdmin(w.pool, postgres.DefaultSchema))
 			if _, err := operators.Act(t.Context(), admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route"}, By: "anna"}); err != nil {
 				t.Fatal(err)
 			}
@@ -97,7 +97,7 @@ func TestActionsAreRecordedWhileTheAuditsSequenceIsBehind(t *testing.T) {
 	lease := w.acquire()
 	h := &heldLease{t: t, lease: lease}
 	h.settle(storage.Outcome{Delivery: h.receive(1)[0], State: stored.StateFailed, Attempts: 1})
-	operators := admin.New(pgstore.NewAdmin(w.pool, pgstore.DefaultSchema))
+	operators := admin.New(postgres.NewAdmin(w.pool, postgres.DefaultSchema))
 	pause := func() {
 		t.Helper()
 		for _, set := range []func(context.Context, string, string, string) (bool, error){operators.Pause, operators.Resume} {

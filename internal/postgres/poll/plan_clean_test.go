@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
@@ -36,7 +37,7 @@ func TestPlansOfCleaning(t *testing.T) {
 		}
 		return sql
 	}}
-	cleaner := pgstore.NewCleaner(db, "", 1)
+	cleaner := postgres.NewCleaner(db, "", 1)
 	for range 3 {
 		if _, err := cleaner.Clean(t.Context(), storage.Retention{Sent: 1, Failed: 1}); err != nil {
 			t.Fatal(err)

@@ -13,10 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // No statement that a relay runs while it works reads a large table from end to
@@ -66,10 +66,10 @@ func TestPlansOnLargeTables(t *testing.T) {
 	if _, err := lease.ListParked(t.Context(), "blocked", 5, 1000); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := pgstore.DueSoon(t.Context(), rewriting{w.pool, w.rewrite}, "", []pgstore.RouteShard{{Route: "route"}}, time.Second); err != nil {
+	if _, err := postgres.DueSoon(t.Context(), rewriting{w.pool, w.rewrite}, "", []postgres.RouteShard{{Route: "route"}}, time.Second); err != nil {
 		t.Fatal(err)
 	}
-	operator := pgstore.NewAdmin(rewriting{w.pool, w.rewrite}, "")
+	operator := postgres.NewAdmin(rewriting{w.pool, w.rewrite}, "")
 	for _, action := range []admin.Action{admin.Retry, admin.Release, admin.Discard, admin.Replay} {
 		op := admin.Operation{Action: action, Route: "route", Seqs: []int64{5, 6, 7, int64(rows)}}
 		if _, err := operator.Change(t.Context(), op, &admin.Entry{Action: string(action)}); err != nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // errWentBack means that the database has lost commits which this relay may have read, or
@@ -56,7 +56,7 @@ const missingSQL = `
 
 // readColumns are the columns of a message. The first row has the snapshot in place of the
 // topic. {xid} is the id of the message's transaction. It is left out if it is not needed.
-var readColumns = pgstore.LogList + `{xid}`
+var readColumns = postgres.LogList + `{xid}`
 
 // whyNoSnapshotSQL finds out why the row with the snapshot was absent.
 const whyNoSnapshotSQL = `SELECT pg_is_in_recovery(), EXISTS (SELECT FROM {cursor} WHERE route = $1 AND shard = $2 AND token = $3::text::uuid),
@@ -64,8 +64,8 @@ const whyNoSnapshotSQL = `SELECT pg_is_in_recovery(), EXISTS (SELECT FROM {curso
 
 // reader reads one shard's message table under one lease.
 type reader struct {
-	db      pgstore.DB
-	schema  pgstore.Schema
+	db      postgres.DB
+	schema  postgres.Schema
 	route   string
 	shard   int
 	token   uuid.UUID
@@ -87,7 +87,7 @@ type reader struct {
 	tail       int64         // the lease's; it tells how many rows to expect
 }
 
-func newReader(db pgstore.DB, schema pgstore.Schema, route string, shard int, token uuid.UUID) *reader {
+func newReader(db postgres.DB, schema postgres.Schema, route string, shard int, token uuid.UUID) *reader {
 	return &reader{db: db, schema: schema, route: route, shard: shard, token: token,
 		whyNoSnapshotSQL: strings.NewReplacer("{cursor}", schema.Table("cursor"), "{mark}", schema.Table("mark")).Replace(whyNoSnapshotSQL)}
 }
@@ -171,7 +171,7 @@ func (r *reader) readOnce(ctx context.Context, numbers []int64, in numset.Range,
 		}
 		args = append(args, numbers)
 	}
-	var db pgstore.Querier = r.db
+	var db postgres.Querier = r.db
 	if r.ownTx {
 		tx, err := pgtx.Begin(reading, r.db, pgtx.Read, pgtx.Patience)
 		if err != nil {
@@ -215,7 +215,7 @@ func (r *reader) readOnce(ctx context.Context, numbers []int64, in numset.Range,
 
 // whyNoSnapshot returns the reason why the row with the snapshot was absent. db must be where
 // the statement ran, since another session may have another isolation level.
-func (r *reader) whyNoSnapshot(ctx context.Context, db pgstore.Querier) error {
+func (r *reader) whyNoSnapshot(ctx context.Context, db postgres.Querier) error {
 	var standby, ours bool
 	var outdated *bool
 	err := db.QueryRow(ctx, r.whyNoSnapshotSQL, r.route, r.shard, r.token.String()).Scan(&standby, &ours, &outdated)
@@ -223,7 +223,7 @@ func (r *reader) whyNoSnapshot(ctx context.Context, db pgstore.Querier) error {
 	case err != nil:
 		return fmt.Errorf("read the message table of shard %d: %w", r.shard, err)
 	case standby:
-		return pgstore.ErrStandby
+		return postgres.ErrStandby
 	case !ours && (outdated == nil || !*outdated): // an outdated lease may be revoked, which its next settle tells
 		return storage.ErrFenced
 	case outdated == nil:
@@ -236,8 +236,8 @@ func (r *reader) whyNoSnapshot(ctx context.Context, db pgstore.Querier) error {
 
 // whyUnproven returns the reason why a statement may not have seen every message. The caller
 // has checked that the lease still holds.
-func (r *reader) whyUnproven(ctx context.Context, db pgstore.Querier) error {
-	isolation, err := pgstore.Isolation(ctx, db)
+func (r *reader) whyUnproven(ctx context.Context, db postgres.Querier) error {
+	isolation, err := postgres.Isolation(ctx, db)
 	switch {
 	case err != nil:
 		return fmt.Errorf("read the message table of shard %d: %w", r.shard, err)
@@ -245,10 +245,10 @@ func (r *reader) whyUnproven(ctx context.Context, db pgstore.Querier) error {
 		return errIsolation
 	}
 	r.rowsHidden.Store(true)
-	if err := pgstore.CheckServer(ctx, db, r.schema); err != nil {
+	if err := postgres.CheckServer(ctx, db, r.schema); err != nil {
 		return err
 	}
-	if err := pgstore.CheckLog(ctx, db, r.schema, r.shard); err != nil {
+	if err := postgres.CheckLog(ctx, db, r.schema, r.shard); err != nil {
 		return err
 	}
 	return errReplaced

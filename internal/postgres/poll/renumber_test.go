@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -26,7 +26,7 @@ func TestASequenceThatWentBackBetweenTwoLooks(t *testing.T) {
 	})
 }
 
-func wentBackBetween(t *testing.T, w *world, stream source.Stream) {
+func wentBackBetween(t *testing.T, w *world, stream postgres.Stream) {
 	const sent = 5000
 	insert := func(n int) string {
 		return fmt.Sprintf(`INSERT INTO postrider.log_0 (id, topic, key, payload)

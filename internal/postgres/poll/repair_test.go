@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // acquireRepaired takes the lease after the relay has repaired the shard, and said so.
@@ -28,7 +28,7 @@ func (w *world) acquireRepaired() storage.Lease {
 // runRepairs runs each script that status prints, twice.
 func (w *world) runRepairs() {
 	w.tb.Helper()
-	status, err := pgstore.NewAdmin(w.pool, "").Status(w.tb.Context(), admin.StatusOptions{})
+	status, err := postgres.NewAdmin(w.pool, "").Status(w.tb.Context(), admin.StatusOptions{})
 	if err != nil || len(status.Log) == 0 {
 		w.tb.Fatalf("status prints no repair: %v", err)
 	}
@@ -135,7 +135,7 @@ func TestAPrintedRepairDoesNotWaitForAFrozenWriter(t *testing.T) {
 	defer frozen.Rollback(t.Context())
 	w.enqueue(frozen, "", "open")
 	w.exec(`INSERT INTO postrider.log_0 (seq, id, topic, payload) VALUES (25, gen_random_uuid(), 't', '')`)
-	problems, err := pgstore.Inspect(t.Context(), w.pool, "", 0)
+	problems, err := postgres.Inspect(t.Context(), w.pool, "", 0)
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/dueorder"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // StoreTime implements storage.Lease.
@@ -79,7 +79,7 @@ func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (d
 	l.mu.Lock()
 	except := slices.Collect(l.parked.All())
 	l.mu.Unlock()
-	got, err := l.readDue(ctx, pgstore.DueQuery{Limit: limit, Except: except, ScheduledUpTo: upTo})
+	got, err := l.readDue(ctx, postgres.DueQuery{Limit: limit, Except: except, ScheduledUpTo: upTo})
 	page := dueorder.Page{Rows: make([]dueorder.Row, len(got.Rows)), Next: got.NextScheduled, Now: got.Now}
 	for i, d := range got.Rows {
 		page.Rows[i] = dueorder.Row{Delivery: d, Due: got.Scheduled[i]}
@@ -89,7 +89,7 @@ func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (d
 
 // leaveScheduled removes the scheduled messages from a page of parked ones, and tells the queue of them.
 // So it learns of those that an operator has added.
-func (l *lease) leaveScheduled(page *pgstore.DuePage) {
+func (l *lease) leaveScheduled(page *postgres.DuePage) {
 	l.queue.Expect(page.NextScheduled)
 	others := page.Rows[:0]
 	for i, due := range page.Scheduled {

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/stored"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Outcomes are saved in any order, so a crash repeats only the unsettled messages. The next lease reads those
@@ -42,7 +42,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	l.mu.Lock()
 	l.gaps.stopGrowing()
 	settled := inflight.Settled(outcomes)
-	progress := pgstore.Progress{Pos: l.pos, Seen: l.seenXid, Unsettled: l.inFlight.Without(settled), Gaps: map[int64]numset.Set{}, Checked: l.bounds.confirmed.pos, CheckedXid: l.bounds.confirmed.xid}
+	progress := postgres.Progress{Pos: l.pos, Seen: l.seenXid, Unsettled: l.inFlight.Without(settled), Gaps: map[int64]numset.Set{}, Checked: l.bounds.confirmed.pos, CheckedXid: l.bounds.confirmed.xid}
 	progress.Promote = l.parked.Promote(outcomes, l.hold)
 	l.fragments.Store(int64(len(progress.Unsettled.Ranges())))
 	for _, id := range l.gaps.rowsToDelete {
@@ -99,7 +99,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 
 // saveGroup adds a group to what the settle writes. A young and small group goes into the
 // cursor row. Any other group gets a row of its own, which is written only when it changes.
-func (l *lease) saveGroup(g *group, p *pgstore.Progress) {
+func (l *lease) saveGroup(g *group, p *postgres.Progress) {
 	if !g.mayHaveRow && time.Since(g.missingSince) < maxAgeInCursorRow && len(g.numbers.Ranges()) <= maxRangesInCursorRow {
 		for _, r := range g.numbers.Ranges() {
 			p.Unsettled.Add(r.First, r.Last)
@@ -136,7 +136,7 @@ func (l *lease) mustBeVisible(outcomes []storage.Outcome) (numbers []int64) {
 //
 // If a message does not appear, or if somebody has deleted it, the error wraps errInvisible.
 // The next lease hands the message out again if it is there.
-func (l *lease) awaitVisible(ctx context.Context, db pgstore.DB, numbers []int64) error {
+func (l *lease) awaitVisible(ctx context.Context, db postgres.DB, numbers []int64) error {
 	for begun := time.Now(); len(numbers) > 0; {
 		var visible int
 		err := db.QueryRow(ctx, `SELECT count(*) FROM `+l.logTable+` WHERE seq = ANY ($1::bigint[])`, numbers).Scan(&visible)

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"go.uber.org/goleak"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -81,7 +82,7 @@ func (s *sink) counts() (of map[uuid.UUID]int) {
 
 func newFleet(t *testing.T) *fleet {
 	t.Helper()
-	pool := poolAt(t, pgtemplate.Migrated(t, pgstore.Options{}))
+	pool := poolAt(t, pgtemplate.Migrated(t, postgres.Options{}))
 	return &fleet{t: t, pool: pool, sink: &sink{inFlight: map[uuid.UUID]bool{}, calls: map[uuid.UUID][]time.Time{}}}
 }
 

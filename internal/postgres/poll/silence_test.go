@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 func TestThePauseAfterASilence(t *testing.T) {
@@ -48,7 +48,7 @@ func TestAStreamedMessageAfterASilenceWaitsForNoPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := joinedLease(hangingDB{})
 		l.store, l.begun, l.match = &Store{pace: l.watch.pace}, true, func(string) bool { return true }
-		l.reader, l.cursor = &reader{}, &pgstore.Cursor{}
+		l.reader, l.cursor = &reader{}, &postgres.Cursor{}
 		l.queue = l.newQueue()
 		l.feed.subscription = &subscription{lease: l, checked: true}
 		l.lastPoll = time.Now()
@@ -66,7 +66,7 @@ func TestAStreamedMessageAfterASilenceWaitsForNoPoll(t *testing.T) {
 func TestTheMessageThatEndsASleepPrecedesTheInspection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := joinedLease(hangingDB{})
-		l.cursor, l.nextInspection = &pgstore.Cursor{}, time.Now()
+		l.cursor, l.nextInspection = &postgres.Cursor{}, time.Now()
 		time.Sleep(time.Minute)
 		l.watch.recordSleep(true, true)
 		if err := l.checkLog(t.Context(), shardResult{}); err != nil {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgwake"
-	"github.com/postrider/postrider/internal/postgres/source"
 )
 
 // In a silence the watch starts a listener, and makes the next commit notify. It is *asleep* while the listener
@@ -31,12 +31,12 @@ const (
 
 // sleep is the watch's state in a silence. watch.mu guards it.
 type sleep struct {
-	pool       lendingPool   // nil: the watch never listens
-	stream     source.Stream // may be nil
-	listener   *listener     // the latest one; may be nil
-	lastMoved  time.Time     // when a poll last found new numbers, or the budget used up
-	armed      bool          // the last poll has seen that the next message would notify
-	calm       *calm         // nil: the last poll had no digest
+	pool       lendingPool     // nil: the watch never listens
+	stream     postgres.Stream // may be nil
+	listener   *listener       // the latest one; may be nil
+	lastMoved  time.Time       // when a poll last found new numbers, or the budget used up
+	armed      bool            // the last poll has seen that the next message would notify
+	calm       *calm           // nil: the last poll had no digest
 	nextDigest time.Time
 }
 

@@ -12,11 +12,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/idletest"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // statementLog records when a pool begins each statement.
@@ -81,7 +81,7 @@ func newSleeper(t *testing.T, url string, connections int32) *sleeper {
 		t.Fatal(err)
 	}
 	config.MaxConns, config.ConnConfig.Tracer = connections, &s.statements
-	pgstore.Watchful(config, 0)
+	postgres.Watchful(config, 0)
 	if s.relayPool, err = pgxpool.NewWithConfig(t.Context(), config); err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func startSleeper(t *testing.T) *sleeper {
 	t.Helper()
 	testsize.Slow(t)
 	t.Parallel()
-	return newSleeper(t, pgtemplate.Migrated(t, pgstore.Options{Shards: 4}), 4)
+	return newSleeper(t, pgtemplate.Migrated(t, postgres.Options{Shards: 4}), 4)
 }
 
 // awaitPause waits for a pause between two polls that fits, and returns when the poll after it began.
@@ -336,7 +336,7 @@ func TestARetryReachesASleepingRelay(t *testing.T) {
 func TestSomeRelaysNeverListen(t *testing.T) {
 	for name, start := range map[string]func(*testing.T) *sleeper{
 		"a small pool": func(t *testing.T) *sleeper {
-			return newSleeper(t, pgtemplate.Migrated(t, pgstore.Options{Shards: 4}), 3)
+			return newSleeper(t, pgtemplate.Migrated(t, postgres.Options{Shards: 4}), 3)
 		},
 		"two-phase commit": func(t *testing.T) *sleeper {
 			return newSleeper(t, pgtest.DatabaseOn(t, pgtest.Server(t, pgtest.TwoPhase)), 4)

@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // statementCounter counts the statements that are not part of a batch.
@@ -29,7 +29,7 @@ func (*statementCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQuer
 func TestStatementsOfAStart(t *testing.T) {
 	t.Parallel()
 	const shards, most = 4, 80
-	plain, _ := migrated(t, pgstore.Options{Shards: shards})
+	plain, _ := migrated(t, postgres.Options{Shards: shards})
 	if _, err := plain.Exec(t.Context(), `SELECT postrider.enqueue('t', '', n::text) FROM generate_series(1, 50) AS n`); err != nil {
 		t.Fatal(err)
 	}

@@ -28,16 +28,15 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/postgres/reshard"
-	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/outdated"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/topics"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Config holds the settings of a Store. Only Pool is required.
@@ -52,13 +51,13 @@ type Config struct {
 	//
 	// A wrapper of a *pgxpool.Pool must also forward Config and Reset. Without them the relay
 	// cannot disconnect from a former primary that still responds, and warns at startup.
-	Pool pgstore.DB
+	Pool postgres.DB
 	// Stream reports committed messages sooner than a poll does. The default is no stream.
 	// The caller starts and stops it.
-	Stream source.Stream
+	Stream postgres.Stream
 	// Schema is the database schema that holds the tables. The default is
-	// pgstore.DefaultSchema.
-	Schema pgstore.Schema
+	// postgres.DefaultSchema.
+	Schema postgres.Schema
 	// MinInterval and MaxInterval limit the pause between two polls. The pause is shortest
 	// while messages arrive, and longest when none do. The defaults are 2 ms and 25 ms. If neither
 	// MaxInterval nor IdleInterval is set, the pause grows further in a silence; see
@@ -90,7 +89,7 @@ type Store struct {
 	watch   atomic.Pointer[watch] // for the number of shards that was read last; nil before that
 
 	mu    sync.Mutex
-	stood map[pgstore.RouteShard]*pgstore.Stood // last state of leases whose cursor row was deleted
+	stood map[postgres.RouteShard]*postgres.Stood // last state of leases whose cursor row was deleted
 
 	// rowsHidden is true after the database has hidden rows from the pool's sessions. These
 	// sessions may keep query plans that still leave the rows out.
@@ -99,18 +98,18 @@ type Store struct {
 	nextAddressCheck atomic.Int64 // in ns since 1970; see followAddress
 
 	cleanMu sync.Mutex
-	cleaner *pgstore.Cleaner // created at first use
-	cleans  *watch           // whose shards the cleaner has
+	cleaner *postgres.Cleaner // created at first use
+	cleans  *watch            // whose shards the cleaner has
 }
 
 // lockWaitsAtOnce is how many calls may wait in the server for a cursor's row. It is enough for one
 // route with the default number of shards.
-const lockWaitsAtOnce = pgstore.DefaultShards
+const lockWaitsAtOnce = postgres.DefaultShards
 
 // sharingPool makes the cursors that use it share their statements, and the places to wait for locks.
 // It implements contract.LeasePool.
 type sharingPool struct {
-	pgstore.DB
+	postgres.DB
 	store *Store
 }
 
@@ -156,8 +155,8 @@ func New(cfg Config) (*Store, error) {
 	pace := newPace(cfg)
 	pace.grows = grows
 	return &Store{
-		lockWaits: make(chan struct{}, lockWaitsAtOnce), cfg: cfg, pace: pace, stood: make(map[pgstore.RouteShard]*pgstore.Stood),
-		firer: pgstore.TimerFirer(cfg.Pool, cfg.Schema),
+		lockWaits: make(chan struct{}, lockWaitsAtOnce), cfg: cfg, pace: pace, stood: make(map[postgres.RouteShard]*postgres.Stood),
+		firer: postgres.TimerFirer(cfg.Pool, cfg.Schema),
 	}, nil
 }
 
@@ -165,15 +164,15 @@ func New(cfg Config) (*Store, error) {
 // Applications do not need it.
 func (s *Store) Idle() bool { return s.pace.idle() }
 
-// Shards reads the number of shards from the database. It returns pgstore.ErrNoSchema if
-// tables are missing or incomplete. It returns pgstore.ErrNewerSchema if a later version has
+// Shards reads the number of shards from the database. It returns postgres.ErrNoSchema if
+// tables are missing or incomplete. It returns postgres.ErrNewerSchema if a later version has
 // migrated the tables and this version cannot use them. It also fails while `postrider reshard` runs.
 func (s *Store) Shards(ctx context.Context) (int, error) {
 	if reshard.Running(ctx, s.cfg.Pool, s.cfg.Schema.Name()) {
 		return 0, outdated.Resharding{}
 	}
-	status, err := pgstore.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema)
-	if errors.Is(err, pgstore.ErrNoSchema) {
+	status, err := postgres.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema)
+	if errors.Is(err, postgres.ErrNoSchema) {
 		return 0, outdated.NotMigrated{Err: err}
 	}
 	if err != nil {
@@ -206,7 +205,7 @@ func (s *Store) opened(ctx context.Context) (int, *watch, error) {
 
 // Acquire takes the lease of one shard of one route. It returns storage.ErrHeld if another relay
 // holds the lease. It also returns an error if something could hide messages from the lease, or if
-// sequence numbers of the shard were reissued; see pgstore.Acquire.
+// sequence numbers of the shard were reissued; see postgres.Acquire.
 func (s *Store) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
 	s.pace.silence.SetLimit(contract.MaxPollInterval(ctx))
 	lease, err := s.acquire(ctx, claim)
@@ -249,11 +248,11 @@ func (s *Store) acquire(ctx context.Context, claim storage.Claim) (storage.Lease
 	if err := s.inspectShared(ctx, watch, claim.Shard); err != nil {
 		return nil, err
 	}
-	at := pgstore.RouteShard{Route: claim.Route, Shard: claim.Shard}
+	at := postgres.RouteShard{Route: claim.Route, Shard: claim.Shard}
 	s.mu.Lock()
 	stood := s.stood[at]
 	s.mu.Unlock()
-	cursor, err := pgstore.Acquire(ctx, sharingPool{s.cfg.Pool, s}, s.cfg.Schema, claim, stood)
+	cursor, err := postgres.Acquire(ctx, sharingPool{s.cfg.Pool, s}, s.cfg.Schema, claim, stood)
 	if err == nil || errors.Is(err, storage.ErrHeld) { // the cursor row exists
 		s.remember(at, nil)
 	}
@@ -275,7 +274,7 @@ func (s *Store) acquire(ctx context.Context, claim storage.Claim) (storage.Lease
 
 // remember stores the last state of a lease whose cursor row was deleted. With nil it forgets
 // the state, because the database has it.
-func (s *Store) remember(at pgstore.RouteShard, stood *pgstore.Stood) {
+func (s *Store) remember(at postgres.RouteShard, stood *postgres.Stood) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if delete(s.stood, at); stood != nil {
@@ -284,14 +283,14 @@ func (s *Store) remember(at pgstore.RouteShard, stood *pgstore.Stood) {
 }
 
 // Coverage implements storage.Store.
-func (s *Store) Coverage() coverage.Tables { return pgstore.Coverage(s.cfg.Pool, s.cfg.Schema) }
+func (s *Store) Coverage() coverage.Tables { return postgres.Coverage(s.cfg.Pool, s.cfg.Schema) }
 
 // Timers implements storage.Store.
 func (s *Store) Timers() timers.Firer { return wakingFirer{s.firer, s} }
 
 // Schedules implements storage.Store.
 func (s *Store) Schedules() schedules.Table {
-	return wakingSchedules{pgstore.Schedules(s.cfg.Pool, s.cfg.Schema), s}
+	return wakingSchedules{postgres.Schedules(s.cfg.Pool, s.cfg.Schema), s}
 }
 
 // wakingSchedules does for runs what wakingFirer does for timers.
@@ -337,7 +336,7 @@ func (s *Store) Clean(ctx context.Context, keep storage.Retention) (storage.Clea
 		return storage.Cleaned{}, err
 	}
 	if s.cleans != w {
-		s.cleaner, s.cleans = pgstore.NewCleaner(s.cfg.Pool, s.cfg.Schema, shards), w
+		s.cleaner, s.cleans = postgres.NewCleaner(s.cfg.Pool, s.cfg.Schema, shards), w
 	}
 	return s.cleaner.Clean(ctx, keep)
 }
@@ -346,30 +345,30 @@ func (s *Store) Clean(ctx context.Context, keep storage.Retention) (storage.Clea
 // and the paused routes. It implements storage.Store.
 func (s *Store) Look(ctx context.Context, self storage.Member, ttl time.Duration) (storage.Roster, error) {
 	s.followAddress(ctx)
-	return pgstore.Look(ctx, s.cfg.Pool, s.cfg.Schema, self, ttl)
+	return postgres.Look(ctx, s.cfg.Pool, s.cfg.Schema, self, ttl)
 }
 
 // Leave removes the relay's registration. It implements storage.Store.
 func (s *Store) Leave(ctx context.Context, owner string) error {
-	return pgstore.Leave(ctx, s.cfg.Pool, s.cfg.Schema, owner)
+	return postgres.Leave(ctx, s.cfg.Pool, s.cfg.Schema, owner)
 }
 
 // Report stores the relay's report of its current problems and traffic. It implements
 // storage.Store.
 func (s *Store) Report(ctx context.Context, owner string, r storage.Report) error {
-	return pgstore.Report(ctx, s.cfg.Pool, s.cfg.Schema, owner, r)
+	return postgres.Report(ctx, s.cfg.Pool, s.cfg.Schema, owner, r)
 }
 
 // Reports returns the latest report of each running relay as JSON, keyed by owner.
 // Applications do not need it.
 func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
-	return pgstore.Reports(ctx, s.cfg.Pool, s.cfg.Schema)
+	return postgres.Reports(ctx, s.cfg.Pool, s.cfg.Schema)
 }
 
 // KeepReceipts stores the destination and the broker's id of sent messages. It implements
 // storage.Store.
 func (s *Store) KeepReceipts(ctx context.Context, route string, shard int, receipts []storage.Receipt) error {
-	return pgstore.KeepReceipts(ctx, s.cfg.Pool, s.cfg.Schema, route, shard, receipts)
+	return postgres.KeepReceipts(ctx, s.cfg.Pool, s.cfg.Schema, route, shard, receipts)
 }
 
 // Before returns the other routes that have already read messages of these topics. It
@@ -379,7 +378,7 @@ func (s *Store) Before(ctx context.Context, route string, topics []string) ([]st
 	if err != nil {
 		return nil, err
 	}
-	before, err := pgstore.Before(ctx, s.cfg.Pool, s.cfg.Schema, shards, route, topics)
+	before, err := postgres.Before(ctx, s.cfg.Pool, s.cfg.Schema, shards, route, topics)
 	if err != nil {
 		return nil, fmt.Errorf("read the other routes' positions: %w", err)
 	}

@@ -6,17 +6,17 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // A lease reads past messages of other routes in large pages, though the relay asks
 // for a few messages at its start.
 func TestMessagesOfOthersAreReadInLargePages(t *testing.T) {
 	t.Parallel()
-	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
+	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, postgres.Options{Shards: 1}))
 	if err != nil {
 		t.Fatal(err)
 	}

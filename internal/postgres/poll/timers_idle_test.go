@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 func TestFiredTimerEndsTheIdleTime(t *testing.T) {
 	t.Parallel()
-	pool, _ := migrated(t, pgstore.Options{Shards: 1})
+	pool, _ := migrated(t, postgres.Options{Shards: 1})
 	store, err := poll.New(poll.Config{Pool: pool, IdleInterval: time.Hour, IdleAfter: time.Hour})
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/internal/testkit/timertest"
@@ -24,7 +25,7 @@ func timerStore[Tx any](t *testing.T, o testOutbox) timertest.Store[Tx] {
 	}
 	return timertest.Store[Tx]{
 		Relay: store,
-		Admin: pgstore.NewAdmin(pool, schema),
+		Admin: postgres.NewAdmin(pool, schema),
 		Age: func(d time.Duration) error {
 			_, err := pool.Exec(t.Context(), `UPDATE `+schema.Table("timer")+` SET created_at = created_at - $1::interval`, d)
 			return err

@@ -15,10 +15,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 const (
@@ -28,23 +28,23 @@ const (
 
 // crowd is a relay whose routes all make their calls at once. It is also the relay's pool.
 type crowd struct {
-	pgstore.DB
+	postgres.DB
 	t       *testing.T
 	claim   storage.Claim
 	queue   batching.Queue
-	cursors [crowdSize]*pgstore.Cursor
+	cursors [crowdSize]*postgres.Cursor
 
 	gate         sync.RWMutex // closed until all calls are under way
 	transactions atomic.Int64
 }
 
-func newCrowd(t *testing.T, db pgstore.DB, owner string) *crowd {
+func newCrowd(t *testing.T, db postgres.DB, owner string) *crowd {
 	return &crowd{DB: db, t: t, claim: storage.Claim{Owner: owner, TTL: time.Hour, Topics: []string{"**"}}}
 }
 
 func (c *crowd) Batches() *batching.Queue { return &c.queue }
 
-func (c *crowd) pass(ctx context.Context) pgstore.DB {
+func (c *crowd) pass(ctx context.Context) postgres.DB {
 	ctx.Done()
 	c.gate.RLock()
 	defer c.gate.RUnlock()
@@ -124,13 +124,13 @@ func (c *crowd) wantBatches() {
 func (c *crowd) acquire(ctx context.Context, i int) (err error) {
 	claim := c.claim
 	claim.Route, claim.To = fmt.Sprint(i), fmt.Sprint(`"to" `, i)
-	c.cursors[i], err = pgstore.Acquire(ctx, c, "", claim, nil)
+	c.cursors[i], err = postgres.Acquire(ctx, c, "", claim, nil)
 	return err
 }
 
 // settle gives each route its own number as position.
 func (c *crowd) settle(ctx context.Context, i int) error {
-	_, err := c.cursors[i].Settle(ctx, pgstore.Progress{Pos: int64(i), Seen: 1 << 62}, nil)
+	_, err := c.cursors[i].Settle(ctx, postgres.Progress{Pos: int64(i), Seen: 1 << 62}, nil)
 	return err
 }
 
@@ -143,7 +143,7 @@ func (c *crowd) check(ctx context.Context, i int) error { return c.cursors[i].Ch
 func (c *crowd) close(ctx context.Context, i int) error { return c.cursors[i].Close(ctx) }
 
 // leases takes the lease of each route from one store.
-func (c *crowd) leases(pool pgstore.DB) (leases [crowdSize]storage.Lease) {
+func (c *crowd) leases(pool postgres.DB) (leases [crowdSize]storage.Lease) {
 	store, err := poll.New(poll.Config{Pool: pool})
 	must(c.t, err)
 	for i := range leases {
@@ -174,7 +174,7 @@ func TestLeasesShareTransactions(t *testing.T) {
 
 func TestLeasesOfAStoreAreRenewedTogether(t *testing.T) {
 	_, c := crowdWorld(t)
-	leases := c.leases(struct{ pgstore.DB }{c})
+	leases := c.leases(struct{ postgres.DB }{c})
 	c.all(func(ctx context.Context, i int) error { return leases[i].Settle(ctx, nil) })
 	c.wantBatches()
 }
@@ -267,7 +267,7 @@ func TestTwoRelaysAskInOppositeOrder(t *testing.T) {
 
 // intercepted calls functions before a transaction begins, and before it commits.
 type intercepted struct {
-	pgstore.DB
+	postgres.DB
 	begin, commit func()
 }
 

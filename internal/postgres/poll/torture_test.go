@@ -15,11 +15,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Every committed row is handed out and none that was rolled back, none twice
@@ -53,7 +52,7 @@ type world struct {
 	others  bool // messages of other routes stand between
 	hostile bool // somebody holds a transaction id elsewhere in the cluster
 	rewrite func(sql string) string
-	stream  source.Stream
+	stream  postgres.Stream
 	goOn    func() bool // while it returns true, the writers add more transactions
 	counter atomic.Int64
 
@@ -64,7 +63,7 @@ const hotKeys = 5
 
 func newWorld(t testing.TB) *world {
 	t.Helper()
-	return newWorldAt(t, pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
+	return newWorldAt(t, pgtemplate.Migrated(t, postgres.Options{Shards: 1}))
 }
 
 // newWorldAt is a world in a database without messages. It creates the tables if they are missing.
@@ -85,7 +84,7 @@ func newWorldAt(t testing.TB, url string) *world {
 
 func (w *world) migrate() {
 	w.tb.Helper()
-	if _, err := pgstore.Migrate(w.tb.Context(), w.pool, pgstore.Options{Shards: 1}); err != nil {
+	if _, err := postgres.Migrate(w.tb.Context(), w.pool, postgres.Options{Shards: 1}); err != nil {
 		w.tb.Fatal(err)
 	}
 }

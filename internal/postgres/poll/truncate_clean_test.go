@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Messages whose numbers were given out again count as done, and were not read.
@@ -60,7 +60,7 @@ func TestCleaningLeavesNumbersGivenOutAgain(t *testing.T) {
 				// As an operator does: what the status says first, from the bottom up, since
 				// the order must not matter.
 				for range 3 {
-					status, err := pgstore.NewAdmin(w.pool, "").Status(t.Context(), admin.StatusOptions{})
+					status, err := postgres.NewAdmin(w.pool, "").Status(t.Context(), admin.StatusOptions{})
 					if err != nil {
 						t.Fatal(err)
 					}

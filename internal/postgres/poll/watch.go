@@ -13,8 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/dueorder"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // watch polls the tails of all shards in one statement, for all leases of the process. The tail
@@ -28,8 +28,8 @@ import (
 // Each lease has a mark: a row in an unlogged table, which a crash of the server empties.
 // Each poll also looks for marks, so it notices a crash.
 type watch struct {
-	db               pgstore.DB
-	schema           pgstore.Schema
+	db               postgres.DB
+	schema           postgres.Schema
 	sql              string
 	sqlWithParked    string // also asks whether lookForParked has anything to look at
 	pace             *pace
@@ -72,7 +72,7 @@ type watch struct {
 // pollResult holds what one poll saw.
 type pollResult struct {
 	tails      []int64 // by shard
-	origins    []int64 // by shard; see pgstore.Cursor.Origin
+	origins    []int64 // by shard; see postgres.Cursor.Origin
 	xmax       uint64  // this transaction id and all higher ones had not finished
 	marksFound int
 	marksAsked int
@@ -121,7 +121,7 @@ const (
 	trustStreamAfter = 2 * time.Second
 
 	// Each answer repeats the names of the columns, so they are short.
-	shardSQL = `SELECT {shard} AS s, ` + pgstore.TailColumn + ` AS t, {origin} AS o FROM {seq}`
+	shardSQL = `SELECT {shard} AS s, ` + postgres.TailColumn + ` AS t, {origin} AS o FROM {seq}`
 	// The subqueries make the server convert each list once, and keep one plan. The routes let it use the index.
 	marksSQL = ` UNION ALL SELECT -1, count(*), 0 FROM %s WHERE token = ANY ((SELECT $1::text::uuid[])::uuid[]) AND route = ANY ((SELECT $2::text[])::text[])
 		UNION ALL SELECT -2, pg_snapshot_xmax(pg_current_snapshot())::text::bigint, (date_part('epoch', statement_timestamp()) * 1e6)::bigint`
@@ -136,7 +136,7 @@ var errWoken = errors.New("the poll was interrupted for other work")
 // can return text.
 var textResults = pgx.QueryResultFormats{pgx.TextFormatCode}
 
-func newWatch(db pgstore.DB, schema pgstore.Schema, shards int, pace *pace) *watch {
+func newWatch(db postgres.DB, schema postgres.Schema, shards int, pace *pace) *watch {
 	parts, reads := make([]string, shards), make([]chan struct{}, shards)
 	for shard := range parts {
 		parts[shard] = schema.LogSQL(shardSQL, shard)
@@ -354,9 +354,9 @@ func (w *watch) dueSoon(ctx context.Context, leases []*lease) ([]bool, error) {
 	if !w.lastResult.anyTimed {
 		return make([]bool, len(leases)), nil
 	}
-	of := make([]pgstore.RouteShard, len(leases))
+	of := make([]postgres.RouteShard, len(leases))
 	for i, l := range leases {
 		of[i] = l.routeShard()
 	}
-	return pgstore.DueSoon(ctx, w.db, w.schema, of, lookForParkedEvery)
+	return postgres.DueSoon(ctx, w.db, w.schema, of, lookForParkedEvery)
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // insert is an Insert message with these values; nil is null.
@@ -67,11 +67,11 @@ func FuzzTuple(f *testing.F) {
 // Columns are found wherever they are; one that lacks is told by its name.
 func TestRelation(t *testing.T) {
 	m := &pglogrepl.RelationMessage{Namespace: "postrider", RelationName: "log_3"}
-	for _, name := range append([]string{"added"}, pgstore.LogColumns[:]...) {
+	for _, name := range append([]string{"added"}, postgres.LogColumns[:]...) {
 		m.Columns = append(m.Columns, &pglogrepl.RelationMessageColumn{Name: name})
 	}
 	got, err := readRelation(m, shardsByTable(4), "postrider")
-	if err != nil || got.shard != 3 || got.columnCount != len(pgstore.LogColumns)+1 || got.columnIndex[pgstore.LogXid] != pgstore.LogXid+1 {
+	if err != nil || got.shard != 3 || got.columnCount != len(postgres.LogColumns)+1 || got.columnIndex[postgres.LogXid] != postgres.LogXid+1 {
 		t.Fatalf("%+v, %v", got, err)
 	}
 	for _, other := range []pglogrepl.RelationMessage{{Namespace: "public", RelationName: "log_3"}, {Namespace: "postrider", RelationName: "log_4"}} {
@@ -89,7 +89,7 @@ func TestDefaultSlot(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range []struct {
 		database string
-		schema   pgstore.Schema
+		schema   postgres.Schema
 	}{
 		{"shop", ""}, {"shop", "billing"}, {"Shop", ""}, {"shop-1", ""}, {"shop1", ""}, {"ü", ""},
 		{strings.Repeat("x", 60), ""}, {strings.Repeat("x", 61), ""}, {strings.Repeat("x", 60), "y"},

@@ -9,21 +9,20 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
-	"github.com/postrider/postrider/internal/postgres/source"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
-// Live reports whether the stream is currently delivering messages. It implements source.Stream.
+// Live reports whether the stream is currently delivering messages. It implements postgres.Stream.
 func (s *Stream) Live() bool { return s.live.Load() }
 
 // follower is a follower that has not lost the stream. Its address identifies one
 // subscription.
-type follower struct{ source.Follower }
+type follower struct{ postgres.Follower }
 
-// Follow subscribes f to one shard. It implements source.Stream.
-func (s *Stream) Follow(shard int, f source.Follower) (leave func()) {
+// Follow subscribes f to one shard. It implements postgres.Stream.
+func (s *Stream) Follow(shard int, f postgres.Follower) (leave func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.live.Load() || !s.mayFeed(shard, f) { // checked under mu, because loseFollowers changes live before it locks mu
@@ -73,7 +72,7 @@ func (s *Stream) loseFollowers() {
 }
 
 // allFollowers returns the followers of all shards.
-func (s *Stream) allFollowers() (all []source.Follower) {
+func (s *Stream) allFollowers() (all []postgres.Follower) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, some := range s.followers {
@@ -85,9 +84,9 @@ func (s *Stream) allFollowers() (all []source.Follower) {
 }
 
 // handOut gives the rows to all followers of the shard. Each follower gets a slice of its own.
-func (s *Stream) handOut(shard int, rows []storage.Delivery, from source.LSN, next uint64, late time.Duration) {
+func (s *Stream) handOut(shard int, rows []storage.Delivery, from postgres.LSN, next uint64, late time.Duration) {
 	s.mu.Lock()
-	some := make([]source.Follower, 0, len(s.followers[shard]))
+	some := make([]postgres.Follower, 0, len(s.followers[shard]))
 	for f := range s.followers[shard] {
 		some = append(some, f.Follower)
 	}
@@ -110,7 +109,7 @@ func (n *session) readOrigins(ctx context.Context) error {
 	columns := make([]string, n.shards)
 	for shard := range columns {
 		columns[shard] = pgreplication.OriginSQL(fmt.Sprintf(`(SELECT c.oid FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
-			WHERE n.nspname = %s AND c.relname = '%s_seq')`, pgstore.Literal(n.cfg.Schema.Name()), pgstore.LogName(shard)))
+			WHERE n.nspname = %s AND c.relname = '%s_seq')`, postgres.Literal(n.cfg.Schema.Name()), postgres.LogName(shard)))
 	}
 	results, err := n.conn.Exec(ctx, "SELECT "+strings.Join(columns, ", ")).ReadAll()
 	origins := make([]int64, n.shards)
@@ -129,7 +128,7 @@ func (n *session) readOrigins(ctx context.Context) error {
 
 // mayFeed reports whether the follower's numbers are those of the stream. If not, the stream connects
 // again. The caller holds mu.
-func (s *Stream) mayFeed(shard int, f source.Follower) bool {
+func (s *Stream) mayFeed(shard int, f postgres.Follower) bool {
 	lease, ok := f.(contract.OriginFollower)
 	addedByReshard := shard >= len(s.origins)
 	if addedByReshard || (ok && lease.Origin() != s.origins[shard]) {

@@ -11,10 +11,9 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/postrider/postrider/internal/postgres/source"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 const (
@@ -59,7 +58,7 @@ func (r *reader) handleMessage(data []byte) error {
 		if err != nil {
 			return err
 		}
-		r.advance(source.LSN(k.ServerWALEnd))
+		r.advance(postgres.LSN(k.ServerWALEnd))
 		if k.ReplyRequested {
 			select {
 			case r.reportAsked <- struct{}{}:
@@ -99,7 +98,7 @@ func (r *reader) handleChange(x pglogrepl.XLogData) error {
 	case *pglogrepl.CommitMessage:
 		r.handOver()
 		r.mu.Lock()
-		r.inTransaction, r.handedOverUpTo = false, max(r.handedOverUpTo, source.LSN(m.TransactionEndLSN))
+		r.inTransaction, r.handedOverUpTo = false, max(r.handedOverUpTo, postgres.LSN(m.TransactionEndLSN))
 		r.mu.Unlock()
 		if r.delay < streamBelowDelay {
 			r.setCaughtUp()
@@ -138,7 +137,7 @@ func (r *reader) handleInsert(data []byte, now time.Time) error {
 	}
 	p := &r.pending[t.shard]
 	p.rows = append(p.rows, row)
-	p.bytes += source.Size(&row.Message)
+	p.bytes += postgres.MessageSize(&row.Message)
 	p.xidLimit = max(p.xidLimit, xid+1)
 	if len(p.rows) >= maxPendingRows || p.bytes >= maxPendingBytes {
 		r.handOver()
@@ -175,7 +174,7 @@ func (r *reader) handleHeartbeat(content string) {
 // table describes a table that the stream has named in a Relation message.
 type table struct {
 	shard       int   // -1 if the table is not a message table
-	columnIndex []int // of each of pgstore.LogColumns, among the table's columns
+	columnIndex []int // of each of postgres.LogColumns, among the table's columns
 	columnCount int
 }
 
@@ -188,7 +187,7 @@ func readRelation(m *pglogrepl.RelationMessage, shards map[string]int, schema st
 		return table{shard: -1}, nil
 	}
 	t := table{shard: shard, columnCount: len(m.Columns)}
-	for _, name := range pgstore.LogColumns {
+	for _, name := range postgres.LogColumns {
 		at := slices.IndexFunc(m.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Name == name })
 		if at < 0 {
 			return table{}, fmt.Errorf("the publication leaves out column %s of table %s.%s", name, m.Namespace, m.RelationName)
@@ -241,9 +240,9 @@ func insertValues(data []byte, values [][]byte) ([][]byte, error) {
 
 // decoder turns Insert messages into deliveries.
 type decoder struct {
-	log       pgstore.LogDecoder
+	log       postgres.LogDecoder
 	values    [][]byte
-	logValues [len(pgstore.LogColumns)][]byte
+	logValues [len(postgres.LogColumns)][]byte
 }
 
 // decodeInsert decodes one Insert message. xid is the id of its transaction.
@@ -260,11 +259,11 @@ func (d *decoder) decodeInsert(t *table, data []byte, now time.Time) (row storag
 	if row.Seq, err = d.log.Decode(d.logValues[:], &row.Message); err != nil {
 		return row, 0, err
 	}
-	id, err := pgstore.BinaryNumber(d.logValues[pgstore.LogXid])
+	id, err := postgres.BinaryNumber(d.logValues[postgres.LogXid])
 	if err != nil {
 		return row, 0, fmt.Errorf("xid of number %d: %w", row.Seq, err)
 	}
-	row.State, row.Streamed = pgstore.StateAt(now, &row.Message), true
+	row.State, row.Streamed = postgres.StateAt(now, &row.Message), true
 	return row, uint64(id), nil
 }
 
@@ -272,7 +271,7 @@ func (d *decoder) decodeInsert(t *table, data []byte, now time.Time) (row storag
 func shardsByTable(shards int) map[string]int {
 	names := make(map[string]int, shards)
 	for shard := range shards {
-		names[pgstore.LogName(shard)] = shard
+		names[postgres.LogName(shard)] = shard
 	}
 	return names
 }

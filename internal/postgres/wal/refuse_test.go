@@ -15,10 +15,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 const slotOfPostgres = "postrider_postgres"
@@ -273,7 +273,7 @@ func TestPromotedWithoutTheSlot(t *testing.T) {
 		defer other.Close(t.Context()) //nolint:errcheck // only read from
 		var n int
 		if err := other.QueryRow(t.Context(), `SELECT count(*) FROM postrider.log_0 WHERE id = $1`, before).Scan(&n); err != nil || n == 0 {
-			return pgstore.ErrStandby
+			return postgres.ErrStandby
 		}
 		return nil
 	})

@@ -13,13 +13,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // patience bounds every wait for something that must happen.
@@ -39,7 +39,7 @@ func newRig(t testing.TB, settings ...string) *rig {
 	server := pgtest.Server(t, settings...)
 	r := &rig{t: t, server: server, url: server.URL("postgres")}
 	r.pool = r.connect(r.url)
-	if _, err := pgstore.Migrate(t.Context(), r.pool, pgstore.Options{Shards: 1}); err != nil {
+	if _, err := postgres.Migrate(t.Context(), r.pool, postgres.Options{Shards: 1}); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -53,7 +53,7 @@ func (r *rig) connect(url string) *pgxpool.Pool {
 		r.t.Fatal(err)
 	}
 	config.MaxConns = 20
-	pgstore.Watchful(config, 0)
+	postgres.Watchful(config, 0)
 	pool, err := pgxpool.NewWithConfig(context.WithoutCancel(r.t.Context()), config)
 	if err != nil {
 		r.t.Fatal(err)

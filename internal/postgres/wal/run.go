@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 // All relays of an outbox ask for a slot of the same name. The server grants it once, so one relay streams, and
@@ -60,7 +60,7 @@ func (s *Stream) Run(ctx context.Context) {
 func (s *Stream) slotIsInUse(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	slot, err := pgstore.ReadSlot(ctx, s.cfg.Pool, s.Status().Slot)
+	slot, err := postgres.ReadSlot(ctx, s.cfg.Pool, s.Status().Slot)
 	if err != nil || slot == nil || slot.PID == 0 {
 		return false
 	}
@@ -107,7 +107,7 @@ func explain(err error, role, managedKind string) error {
 	}
 	switch errorCode(err) {
 	case insufficientPrivilege:
-		return &refusal{"this role lacks the privilege to replicate: " + errorMessage(err), pgstore.ReplicationAdvice(managedKind, role)}
+		return &refusal{"this role lacks the privilege to replicate: " + errorMessage(err), postgres.ReplicationAdvice(managedKind, role)}
 	case invalidAuthorization, invalidPassword, undefinedDatabase:
 		return &refusal{"the server refuses the replication connection: " + errorMessage(err), ""}
 	case tooManyConnections:
@@ -161,7 +161,7 @@ type plan struct {
 func (s *Stream) prepare(ctx context.Context) (p plan, err error) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	status, err := pgstore.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema)
+	status, err := postgres.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema)
 	if err != nil {
 		return p, err
 	}
@@ -186,7 +186,7 @@ func (s *Stream) prepare(ctx context.Context) (p plan, err error) {
 	}
 	if sv.slot != nil && sv.slot.Lasting(sv.database) {
 		return p, &refusal{fmt.Sprintf("slot %s is permanent and unused, so it keeps the write-ahead log until the disk is full", p.slot),
-			"SELECT pg_drop_replication_slot(" + pgstore.Literal(p.slot) + ")"}
+			"SELECT pg_drop_replication_slot(" + postgres.Literal(p.slot) + ")"}
 	}
 	return p, s.ensurePublication(ctx, sv.publication)
 }

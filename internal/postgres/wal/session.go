@@ -15,8 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/postrider/postrider/internal/postgres/source"
-	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 const (
@@ -53,7 +52,7 @@ type session struct {
 
 	// mu guards the fields of this block.
 	mu             sync.Mutex
-	handedOverUpTo source.LSN // everything that committed before it was handed over
+	handedOverUpTo postgres.LSN // everything that committed before it was handed over
 	inTransaction  bool
 	lastHeard      time.Time // from the server
 	beat           int64     // the number of the last heartbeat that came back
@@ -207,7 +206,7 @@ func (n *session) recordHeard() {
 
 // advance records that everything before to was handed over. Within a transaction it does
 // nothing.
-func (n *session) advance(to source.LSN) {
+func (n *session) advance(to postgres.LSN) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !n.inTransaction {
@@ -264,7 +263,7 @@ func (n *session) report() error {
 	for range 3 {
 		data = binary.BigEndian.AppendUint64(data, uint64(at))
 	}
-	data = binary.BigEndian.AppendUint64(data, uint64(pgstore.SinceY2K(time.Now())))
+	data = binary.BigEndian.AppendUint64(data, uint64(postgres.SinceY2K(time.Now())))
 	return n.write(&pgproto3.CopyData{Data: append(data, 1)}) // 1 asks for an answer at once
 }
 
@@ -285,7 +284,7 @@ func (n *session) write(m pgproto3.FrontendMessage) error {
 
 // settledPosition returns the position before which every message that was handed over has a
 // recorded outcome.
-func (n *session) settledPosition() source.LSN {
+func (n *session) settledPosition() postgres.LSN {
 	n.mu.Lock()
 	upTo := n.handedOverUpTo
 	n.mu.Unlock()

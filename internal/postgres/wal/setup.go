@@ -11,22 +11,22 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // DefaultPublication returns the default name of the publication. It is the name of the schema.
 // Applications do not need it.
-func DefaultPublication(schema pgstore.Schema) string {
+func DefaultPublication(schema postgres.Schema) string {
 	return shorten(schema.Name(), schema.Name())
 }
 
 // DefaultSlot returns the default name of the slot. All databases of a server share one set of slot
 // names. So the name contains the name of the database, and that of the schema unless it is
-// pgstore.DefaultSchema. Applications do not need it.
-func DefaultSlot(database string, schema pgstore.Schema) string {
+// postgres.DefaultSchema. Applications do not need it.
+func DefaultSlot(database string, schema postgres.Schema) string {
 	name := "postrider_" + database
-	if schema.Name() != pgstore.DefaultSchema {
+	if schema.Name() != postgres.DefaultSchema {
 		name += "_" + schema.Name()
 	}
 	return shorten(strings.Map(func(r rune) rune {
@@ -59,8 +59,8 @@ type server struct {
 	version      int    // the setting server_version_num
 	walLevel     string // the setting wal_level
 	syncStandbys string // the setting synchronous_standby_names
-	publication  pgstore.PublicationFacts
-	slot         *pgstore.SlotFacts // nil if there is none
+	publication  postgres.PublicationFacts
+	slot         *postgres.SlotFacts // nil if there is none
 }
 
 const serverSQL = `SELECT current_database()::text, pg_is_in_recovery(), current_setting('wal_level'), current_setting('synchronous_standby_names'),
@@ -73,18 +73,18 @@ func (s *Stream) readServer(ctx context.Context, shards int) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the server's settings for streaming: %w", err)
 	}
-	if s.managedKind, err = pgstore.ReadManaged(ctx, s.cfg.Pool); err != nil {
+	if s.managedKind, err = postgres.ReadManaged(ctx, s.cfg.Pool); err != nil {
 		return nil, err
 	}
 	if sv.publication, err = s.readPublication(ctx, shards); err != nil {
 		return nil, err
 	}
-	sv.slot, err = pgstore.ReadSlot(ctx, s.cfg.Pool, s.slotName(sv.database))
+	sv.slot, err = postgres.ReadSlot(ctx, s.cfg.Pool, s.slotName(sv.database))
 	return &sv, err
 }
 
-func (s *Stream) readPublication(ctx context.Context, shards int) (pgstore.PublicationFacts, error) {
-	return pgstore.ReadPublication(ctx, s.cfg.Pool, s.cfg.Schema, s.cfg.Publication, shards)
+func (s *Stream) readPublication(ctx context.Context, shards int) (postgres.PublicationFacts, error) {
+	return postgres.ReadPublication(ctx, s.cfg.Pool, s.cfg.Schema, s.cfg.Publication, shards)
 }
 
 // slotName returns the slot's name in the given database.
@@ -95,27 +95,27 @@ func (s *Stream) slotName(database string) string {
 	return DefaultSlot(database, s.cfg.Schema)
 }
 
-// checkCanStream returns a refusal, or pgstore.ErrStandby, if this server cannot stream. name
+// checkCanStream returns a refusal, or postgres.ErrStandby, if this server cannot stream. name
 // is the slot's, and managedKind is the kind of managed server.
 func (sv *server) checkCanStream(name, managedKind string) error {
 	switch {
 	case sv.standby:
-		return pgstore.ErrStandby
+		return postgres.ErrStandby
 	case sv.walLevel != "logical":
-		return &refusal{"wal_level is " + pgreplication.DescribeLevel(sv.walLevel, sv.version), pgstore.SettingAdvice(managedKind, "wal_level", "logical", true)}
+		return &refusal{"wal_level is " + pgreplication.DescribeLevel(sv.walLevel, sv.version), postgres.SettingAdvice(managedKind, "wal_level", "logical", true)}
 	case sv.syncStandbys != "":
 		return &refusal{"synchronous_standby_names is set, and a stream would bring messages that no standby has yet", ""}
 	case sv.slot == nil:
 		return nil
 	case !sv.slot.Streams(sv.database):
-		return &refusal{fmt.Sprintf("slot %s exists, but does not belong to %s on database %s", name, pgstore.StreamPlugin, sv.database), "set wal.slot to another name"}
+		return &refusal{fmt.Sprintf("slot %s exists, but does not belong to %s on database %s", name, postgres.StreamPlugin, sv.database), "set wal.slot to another name"}
 	}
 	return nil
 }
 
 // ensurePublication creates or changes the publication, if it does not publish every message table.
 // It returns a refusal if it must not do so.
-func (s *Stream) ensurePublication(ctx context.Context, f pgstore.PublicationFacts) error {
+func (s *Stream) ensurePublication(ctx context.Context, f postgres.PublicationFacts) error {
 	switch {
 	case f.Whole():
 		return nil
@@ -177,14 +177,14 @@ func (n *session) createSlot(ctx context.Context) error {
 	defer cancel(nil)
 	go func() { // ends when creating does
 		for pause(creating, checkEvery); creating.Err() == nil; pause(creating, checkEvery) {
-			if sl, err := pgstore.ReadSlot(creating, n.cfg.Pool, n.slot); err == nil && sl != nil {
+			if sl, err := postgres.ReadSlot(creating, n.cfg.Pool, n.slot); err == nil && sl != nil {
 				if err := n.checkRetained(sl); err != nil {
 					cancel(err)
 				}
 			}
 		}
 	}()
-	_, err := pglogrepl.CreateReplicationSlot(creating, n.conn, n.slot, pgstore.StreamPlugin,
+	_, err := pglogrepl.CreateReplicationSlot(creating, n.conn, n.slot, postgres.StreamPlugin,
 		pglogrepl.CreateReplicationSlotOptions{Temporary: true, Mode: pglogrepl.LogicalReplication, SnapshotAction: "NOEXPORT_SNAPSHOT"})
 	if cause := context.Cause(creating); err != nil && cause != nil {
 		err = cause
@@ -197,7 +197,7 @@ func (n *session) createSlot(ctx context.Context) error {
 
 // checkRetained returns an error if the server keeps too much of its write-ahead log for the
 // slot. The error ends the connection, and so the slot, before the server's disk is full.
-func (n *session) checkRetained(sl *pgstore.SlotFacts) error {
+func (n *session) checkRetained(sl *postgres.SlotFacts) error {
 	if sl.Retained <= n.cfg.MaxRetained {
 		return nil
 	}

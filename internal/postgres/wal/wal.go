@@ -22,9 +22,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
-	"github.com/postrider/postrider/internal/postgres/source"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // DefaultMaxRetained is the default of Config.MaxRetained: 1 GiB.
@@ -38,9 +37,9 @@ type Login interface {
 
 // Config holds the settings of a Stream. Pool and Conn are required.
 type Config struct {
-	// Pool runs the statements. Required. Set it up with pgstore.Watchful, so that it notices
+	// Pool runs the statements. Required. Set it up with postgres.Watchful, so that it notices
 	// dead connections.
-	Pool pgstore.DB
+	Pool postgres.DB
 	// Conn configures the replication connection. Required. The connection must not go through a
 	// pooler. Its role needs the attribute REPLICATION. The Stream does not change Conn.
 	Conn *pgconn.Config
@@ -48,8 +47,8 @@ type Config struct {
 	// The default is to use Conn as it is.
 	Login Login
 	// Schema is the database schema that holds the tables. The default is
-	// pgstore.DefaultSchema.
-	Schema pgstore.Schema
+	// postgres.DefaultSchema.
+	Schema postgres.Schema
 	// Slot and Publication are the names of the replication slot and of the publication. All
 	// databases of a server share one set of slot names. The defaults come from DefaultSlot
 	// and DefaultPublication.
@@ -65,7 +64,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Stream is a source.Stream on PostgreSQL's write-ahead log. It does nothing until Run. It is
+// Stream is a postgres.Stream on PostgreSQL's write-ahead log. It does nothing until Run. It is
 // safe for concurrent use.
 type Stream struct {
 	cfg         Config
@@ -84,7 +83,7 @@ type Stream struct {
 	origins   []int64                        // by shard; see readOrigins
 }
 
-var _ source.Stream = (*Stream)(nil)
+var _ postgres.Stream = (*Stream)(nil)
 
 // State is the state of a Stream.
 type State string
@@ -115,7 +114,7 @@ type Status struct {
 	// Slot and Publication are the names in use.
 	Slot, Publication string
 	// Confirmed is the position up to which the server may delete its write-ahead log.
-	Confirmed source.LSN
+	Confirmed postgres.LSN
 	// Retained is how many bytes of the write-ahead log the server keeps for the slot. It is
 	// -1 if there is no slot.
 	Retained int64

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const updateSchema = "go test -p 1 ./store/pgstore ./store/mysqlstore ./store/sqlitestore -run TestPackagedSchema -update"
+const updateSchema = "go test -p 1 ./internal/postgres ./store/mysqlstore ./store/sqlitestore -run TestPackagedSchema -update"
 
 var schemaFiles = []string{"clients/node/schema.json", "clients/python/src/postrider/schema.json"}
 

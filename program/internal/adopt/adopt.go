@@ -22,6 +22,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/text/cmdline"
@@ -125,7 +126,7 @@ func texts(ctx context.Context, tx pgx.Tx, sql string, args ...any) ([]string, e
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-func literal(text string) string { return pgstore.Literal(text) }
+func literal(text string) string { return postgres.Literal(text) }
 
 //go:embed script.sql
 var scriptText string
@@ -149,7 +150,7 @@ func (a *Adopter) render(name string, p *Plan) (string, error) {
 		Owner                                   string
 		CountsSkipped                           bool // not if marking a row inserts it into another partition
 		Max                                     map[string]int
-	}{&p.Table, p.sql, pgstore.Identifier(a.Schema.Name()), p.table.schema, adopted.IDHeader, string(record), a.By, admin.PausedByAdopt, p.table.owner, p.dividedBy() == nil, map[string]int{
+	}{&p.Table, p.sql, postgres.Identifier(a.Schema.Name()), p.table.schema, adopted.IDHeader, string(record), a.By, admin.PausedByAdopt, p.table.owner, p.dividedBy() == nil, map[string]int{
 		"topic": outbox.MaxTopic, "key": outbox.MaxKey, "type": outbox.MaxType, "content_type": outbox.MaxContentType, "payload": outbox.MaxPayload, "headers": outbox.MaxHeaders,
 	}})
 	return b.String(), err

@@ -8,11 +8,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/text/syntax"
 	"github.com/postrider/postrider/internal/transport/debezium"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Options say how to adopt a table. The zero value finds everything by the columns.
@@ -76,7 +76,7 @@ func (a *Adopter) newPlan(ctx context.Context, t *Table, o Options, old *previou
 	if !syntax.IsRouteName(record.Route) {
 		return nil, refuse(syntax.RouteNameAdvice, "--route: %.100q is not a valid route name", record.Route)
 	}
-	names, err := routenames.Read(ctx, pgstore.Coverage(a.DB, a.Schema))
+	names, err := routenames.Read(ctx, postgres.Coverage(a.DB, a.Schema))
 	if err != nil {
 		return nil, err
 	}

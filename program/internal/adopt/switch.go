@@ -9,9 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 const (
@@ -80,7 +80,7 @@ func (a *Adopter) finalTails(ctx context.Context) ([]int64, error) {
 			if _, err := tx.Exec(ctx, a.Schema.LogSQL("LOCK TABLE {log} IN SHARE MODE", shard)); err != nil {
 				return err
 			}
-			one, err := pgstore.Tails(ctx, tx, a.Schema, []int{shard})
+			one, err := postgres.Tails(ctx, tx, a.Schema, []int{shard})
 			tails[shard] = one[shard]
 			return err
 		})

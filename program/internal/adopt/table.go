@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Table is the application's table.
@@ -202,7 +202,7 @@ func (c *column) named(pattern *regexp.Regexp) bool {
 	return pattern.MatchString(strings.ReplaceAll(c.Name, "_", ""))
 }
 
-func (c *column) quoted() string { return pgstore.Identifier(c.Name) }
+func (c *column) quoted() string { return postgres.Identifier(c.Name) }
 
 // sql returns the column of the row r.
 func (c *column) sql() string { return "r." + c.quoted() }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/text/cmdline"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 const (
@@ -87,7 +87,7 @@ func (a *Adopter) createSlot(ctx context.Context, p *Plan) error {
 		case err != nil || exists:
 			return err
 		case !published: // pgoutput fails at changes that are older than the publication
-			return refuse(fmt.Sprintf("create it first, in SQL: CREATE PUBLICATION %s FOR TABLE %s;", cmdline.SQL(pgstore.Identifier(p.Publication)), cmdline.SQL(p.Source)), "Debezium's publication %s is missing", p.Publication)
+			return refuse(fmt.Sprintf("create it first, in SQL: CREATE PUBLICATION %s FOR TABLE %s;", cmdline.SQL(postgres.Identifier(p.Publication)), cmdline.SQL(p.Source)), "Debezium's publication %s is missing", p.Publication)
 		}
 		create := "SELECT pg_create_logical_replication_slot(" + literal(p.Slot) + ", 'pgoutput')"
 		if _, err := tx.Exec(ctx, create); err != nil {

@@ -7,13 +7,13 @@ import (
 	"io"
 	"strings"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/adopt"
 	"github.com/postrider/postrider/program/internal/display"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // adoption chooses the step of `postrider adopt`, and prints what it did and what comes next.
@@ -164,7 +164,7 @@ func (a *adoption) switchOver(ctx context.Context, t *adopt.Table) error {
 }
 
 func (a *adoption) undo(ctx context.Context, t *adopt.Table) error {
-	names, err := routenames.Read(ctx, pgstore.Coverage(a.DB, a.Schema))
+	names, err := routenames.Read(ctx, postgres.Coverage(a.DB, a.Schema))
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (a *adoption) saySwitched(t *adopted.Table, done string) error {
 	lines := []string{done, "Route " + t.Route + " now sends the rows of " + t.Source + ". If its relay is not running, start it:", "  " + a.relayCommand(t),
 		"Check that no row was rejected:", "  " + a.Command("status")}
 	if t.Slot != "" {
-		lines = append(lines, "Drop Debezium's slot, or its write-ahead log (WAL) will fill the disk. In SQL:", "  SELECT pg_drop_replication_slot("+pgstore.Literal(t.Slot)+");")
+		lines = append(lines, "Drop Debezium's slot, or its write-ahead log (WAL) will fill the disk. In SQL:", "  SELECT pg_drop_replication_slot("+postgres.Literal(t.Slot)+");")
 	}
 	return a.say(lines...)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/backfill"
 	"github.com/postrider/postrider/program/internal/database"
-	"github.com/postrider/postrider/program/internal/database/postgres"
+	"github.com/postrider/postrider/program/internal/database/pgdb"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/display"
 )
@@ -68,7 +68,7 @@ func (c *backfillCommand) Run(p *process, ctx context.Context) error {
 }
 
 func (c *backfillCommand) run(ctx context.Context, o *office) error {
-	db, ok := o.db.(*postgres.DB)
+	db, ok := o.db.(*pgdb.DB)
 	if !ok {
 		return advice.Usage(errors.New("capture and backfill work only on PostgreSQL"), "enqueue the rows from your application, or with: "+o.config.Command("send"))
 	}

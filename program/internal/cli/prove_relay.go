@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database/mysql"
-	"github.com/postrider/postrider/program/internal/database/postgres"
+	"github.com/postrider/postrider/program/internal/database/pgdb"
 	"github.com/postrider/postrider/program/internal/prove"
 	"github.com/postrider/postrider/program/internal/prove/link"
 	"github.com/postrider/postrider/program/internal/prove/target"
@@ -22,8 +22,8 @@ func (proveRelay) Run(p *process, ctx context.Context) error {
 	if p.getenv(prove.EnvBrokerLink) == "" {
 		return advice.Usage(errors.New("only postrider prove runs this command"), "use postrider relay")
 	}
-	postgres.Detour, netconn.Detour = link.Dialer(p.getenv(prove.EnvDatabaseLink)), link.Dialer(p.getenv(prove.EnvBrokerLink))
-	mysql.Detour = postgres.Detour
+	pgdb.Detour, netconn.Detour = link.Dialer(p.getenv(prove.EnvDatabaseLink)), link.Dialer(p.getenv(prove.EnvBrokerLink))
+	mysql.Detour = pgdb.Detour
 	if sink := p.getenv(prove.EnvSink); sink != "" {
 		p.Stdout = target.Output(sink)
 	}

@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/postrider/postrider/program/internal/consumers"
-	"github.com/postrider/postrider/program/internal/database/postgres"
+	"github.com/postrider/postrider/program/internal/database/pgdb"
 	"github.com/postrider/postrider/telemetry"
 )
 
@@ -29,7 +29,7 @@ func writeMetrics(t *testing.T, page *markdown) {
 		{"Latency and attempts", "Each relay measures its own calls.", telemetry.NewTimings()},
 		{"Outbox", "Read from the database. " + sameEverywhere, telemetry.NewStoreCollector(telemetry.StoreConfig{})},
 		{"Consumers", "Only for routes with [`consumers`](settings.md#consumers). " + sameEverywhere, &consumers.Watch{}},
-		{"Connection pool", "Only on PostgreSQL, and not in a fleet.", (&postgres.DB{}).Collectors(nil)[0]},
+		{"Connection pool", "Only on PostgreSQL, and not in a fleet.", (&pgdb.DB{}).Collectors(nil)[0]},
 		{"Streaming", "Only on PostgreSQL, and not with `source: poll`. One relay streams at a time, so aggregate gauges with `max`.", telemetry.NewStreamCollector(telemetry.StreamConfig{})},
 		{"Fleet", "A fleet also adds the label `database` to the metrics of each database.", telemetry.NewFleetCollector(nil)},
 	}

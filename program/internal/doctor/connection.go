@@ -5,9 +5,9 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/display"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // checkDatabase checks whether there is a database.
@@ -66,7 +66,7 @@ func checkPooler(f *facts) []Finding {
 	if p.Isolation != "read committed" {
 		role := "CURRENT_USER"
 		if f.role.err == nil {
-			role = pgstore.Identifier(f.role.is.Login)
+			role = postgres.Identifier(f.role.is.Login)
 		}
 		found = append(found, warning("the default isolation level is "+p.Isolation+", and a relay cannot change it through a pooler. "+
 			"The relay's reads can make your application's transactions fail with serialization errors.",

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -93,9 +93,9 @@ func TestAdviceOfTheReport(t *testing.T) {
 
 func TestChecks(t *testing.T) {
 	broken := errors.New("it is broken")
-	server := func(change func(*pgstore.ServerFacts)) *facts {
+	server := func(change func(*postgres.ServerFacts)) *facts {
 		f := &facts{Patient: patient(0, nil)}
-		f.server.is = pgstore.ServerFacts{Version: "15.1", Number: 150001, Database: "shop", MaxSlots: 10, MaxSenders: 10, SynchronousCommit: "on"}
+		f.server.is = postgres.ServerFacts{Version: "15.1", Number: 150001, Database: "shop", MaxSlots: 10, MaxSenders: 10, SynchronousCommit: "on"}
 		f.publication.is.Exists = true // so relays should stream
 		change(&f.server.is)
 		return f
@@ -112,10 +112,10 @@ func TestChecks(t *testing.T) {
 		level string
 		text  string
 	}{
-		"a server that is too old":         {checkServer, server(func(s *pgstore.ServerFacts) { s.Number = 130014 }), levelError, "too old"},
-		"the oldest server":                {checkServer, server(func(s *pgstore.ServerFacts) { s.Number = 140000 }), levelOK, "a writable primary"},
-		"a server that does not answer":    {checkServer, &facts{server: answer[pgstore.ServerFacts]{err: broken}}, levelWarning, "could not run: it is broken"},
-		"commits that are safe":            {checkCommits, server(func(*pgstore.ServerFacts) {}), levelOK, "on disk"},
+		"a server that is too old":         {checkServer, server(func(s *postgres.ServerFacts) { s.Number = 130014 }), levelError, "too old"},
+		"the oldest server":                {checkServer, server(func(s *postgres.ServerFacts) { s.Number = 140000 }), levelOK, "a writable primary"},
+		"a server that does not answer":    {checkServer, &facts{server: answer[postgres.ServerFacts]{err: broken}}, levelWarning, "could not run: it is broken"},
+		"commits that are safe":            {checkCommits, server(func(*postgres.ServerFacts) {}), levelOK, "on disk"},
 		"a clock within its uncertainty":   {checkClock, &facts{clock: answer[clock]{is: clock{-3 * time.Second, 2500 * time.Millisecond}}}, levelOK, "is 3s behind this"},
 		"a clock beyond its uncertainty":   {checkClock, &facts{clock: answer[clock]{is: clock{4 * time.Second, time.Second}}}, levelWarning, "is 4s ahead of this"},
 		"no pooler":                        {checkPooler, pooled(Postgres{}, answer[bool]{}, "auto"), levelOK, "not behind a pooler"},
@@ -123,8 +123,8 @@ func TestChecks(t *testing.T) {
 		"a pooler, and only streaming":     {checkPooler, pooled(Postgres{Pooled: true}, answer[bool]{}, "wal"), levelError, "needs a direct connection"},
 		"a pooler, and only polling":       {checkPooler, pooled(Postgres{Pooled: true}, answer[bool]{}, "poll"), levelOK, "fine for polling"},
 		"a pooler, and a way past it":      {checkPooler, pooled(Postgres{Pooled: true}, answer[bool]{is: true}, "wal"), levelOK, "bypasses it"},
-		"a slot for every connection":      {checkCapacity, server(func(s *pgstore.ServerFacts) { s.Senders = 9 }), levelOK, "9 of 10 replication connections"},
-		"no connection left for a stream":  {checkCapacity, server(func(s *pgstore.ServerFacts) { s.Senders = 10 }), levelWarning, "no connection is free"},
+		"a slot for every connection":      {checkCapacity, server(func(s *postgres.ServerFacts) { s.Senders = 9 }), levelOK, "9 of 10 replication connections"},
+		"no connection left for a stream":  {checkCapacity, server(func(s *postgres.ServerFacts) { s.Senders = 10 }), levelWarning, "no connection is free"},
 		"a file that is too large to read": {checkIntegrity, &facts{Patient: patient(0, nil), damage: answer[[]string]{err: sqlitestore.ErrCheckTookLong}}, levelOK, "no corruption found in the part"},
 	} {
 		found := c.check(c.facts)
@@ -144,7 +144,7 @@ func TestQuestionThatWaitsForALock(t *testing.T) {
 
 // If no question has an answer, no check says that all is well.
 func TestNoAnswerIsNoGoodNews(t *testing.T) {
-	f := &facts{Patient: patient(0, nil), has: postgres | database | tables | sqlite | relays}
+	f := &facts{Patient: patient(0, nil), has: pgServer | database | tables | sqlite | relays}
 	for _, err := range []*error{
 		&f.server.err, &f.role.err, &f.clock.err, &f.rights.err, &f.namesake.err, &f.tables.err, &f.transactions.err, &f.sizes.err,
 		&f.file.err, &f.damage.err, &f.status.err, &f.topics.err, &f.wake.err,

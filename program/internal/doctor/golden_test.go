@@ -175,7 +175,7 @@ func TestEveryKindOfFindingHasAnExample(t *testing.T) {
 	}
 	declaration := regexp.MustCompile(`\b(?:[Kk]ind\w+ +(?:admin\.)?Kind =|Finding\{Kind:) "(\w+)"`)
 	kinds := 0
-	for _, pattern := range []string{"admin/*.go", "store/*/*.go", "internal/text/*/*.go"} {
+	for _, pattern := range []string{"internal/admin/*.go", "internal/admin/*/*.go", "internal/postgres/*.go", "store/*/*.go"} {
 		files, err := filepath.Glob("../../../" + pattern)
 		if err != nil {
 			t.Fatal(err)

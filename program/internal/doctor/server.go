@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Texts that the checks of PostgreSQL and MySQL share.
@@ -48,7 +48,7 @@ func checkRole(f *facts) []Finding {
 		return cannotTell(f.role.err)
 	case r.ReadOnly && !f.readOnlyForAll: // checkServer reports that
 		return wrong("role "+r.Name+" is read-only, because default_transaction_read_only is on. A relay with this role cannot record its progress, so it sends nothing.",
-			phrase.SQL("ALTER ROLE "+pgstore.Identifier(r.Login)+" SET default_transaction_read_only = off", "only if relays connect as this role"))
+			phrase.SQL("ALTER ROLE "+postgres.Identifier(r.Login)+" SET default_transaction_read_only = off", "only if relays connect as this role"))
 	case r.Superuser:
 		return fine("connected as " + r.Name + ", a superuser")
 	}
@@ -114,7 +114,7 @@ func checkCommits(f *facts) []Finding {
 // setting returns the steps that change a setting of the server.
 func (f *facts) setting(name, value string, restart bool) []phrase.Step {
 	if managed := f.server.is.Managed; managed != "" {
-		return []phrase.Step{phrase.Say("Set this " + pgstore.SettingAdvice(managed, name, value, restart) + ".")}
+		return []phrase.Step{phrase.Say("Set this " + postgres.SettingAdvice(managed, name, value, restart) + ".")}
 	}
 	// Not every managed service is recognized. ALTER SYSTEM cannot share a line with another
 	// statement, because many clients would run both in one transaction.

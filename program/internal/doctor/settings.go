@@ -5,15 +5,15 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Limits below which a setting is too short to be useful.
 const (
 	// The relay notices a dead connection only after this time. A shorter lease ends before
 	// that, and is lost each time.
-	shortLease = pgstore.DefaultSilence
+	shortLease = postgres.DefaultSilence
 	// Brokers sometimes take this long. A late answer counts as none, and the relay sends the
 	// message again.
 	shortPublish = time.Second

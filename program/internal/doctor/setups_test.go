@@ -9,8 +9,8 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/findings"
-	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -81,21 +81,21 @@ const createPublication = `CREATE PUBLICATION "postrider" FOR TABLE "postrider".
 
 // describePostgres has the server's defaults, and a role with only the privileges of a relay.
 func describePostgres(f *facts) {
-	f.has |= postgres | settings | tables
+	f.has |= pgServer | settings | tables
 	if f.Config.Source != config.SourcePoll {
 		f.has |= stream
 	}
 	f.Postgres = &Postgres{Isolation: "read committed"}
-	f.server.is = pgstore.ServerFacts{
+	f.server.is = postgres.ServerFacts{
 		Version: "17.4", Number: 170004, Database: "shop", WALLevel: "replica", MaxSenders: 10, MaxSlots: 10, SynchronousCommit: "on",
 		Autovacuum: true, FreezeMaxAge: 200_000_000, FailsafeAge: 1_600_000_000, OldestDatabase: "shop", OldestAge: 31_204_118,
 	}
-	f.role.is = pgstore.RoleFacts{Name: "relay", Login: "relay"}
+	f.role.is = postgres.RoleFacts{Name: "relay", Login: "relay"}
 	f.streamer = f.role
 	f.rights.is.Role = "relay"
-	f.publication.is = pgstore.PublicationFacts{Lacks: []string{"log_0", "log_1"}, Mend: createPublication}
-	f.transactions.is = []pgstore.OpenTransaction{{Age: -1, Here: true}, {Age: -1, Here: true}}
-	f.sizes.is = []pgstore.TableFacts{
+	f.publication.is = postgres.PublicationFacts{Lacks: []string{"log_0", "log_1"}, Mend: createPublication}
+	f.transactions.is = []postgres.OpenTransaction{{Age: -1, Here: true}, {Age: -1, Here: true}}
+	f.sizes.is = []postgres.TableFacts{
 		{Name: "log_0", Bytes: 48 * mib, Live: 90_000, FreezeAge: 1_204_377, FreezeMaxAge: 200_000_000},
 		{Name: "log_1", Bytes: 45 * mib, Live: 88_000, FreezeAge: 1_100_000, FreezeMaxAge: 200_000_000},
 		{Name: "parked", Bytes: 2 * mib, Live: 120, FreezeAge: 900_000, FreezeMaxAge: 200_000_000},
@@ -106,9 +106,9 @@ func describeStreaming(f *facts) {
 	describePostgres(f)
 	f.server.is.WALLevel, f.server.is.Senders = "logical", 1
 	f.streamer.is.Replication = true
-	f.publication.is = pgstore.PublicationFacts{Exists: true, Inserts: true}
-	f.slots.is = []pgstore.SlotFacts{{Name: "postrider_shop", Plugin: pgstore.StreamPlugin, Database: "shop", PID: 4711, Status: "reserved", Retained: 3 * mib}}
-	f.transactions.is = []pgstore.OpenTransaction{{Age: 2 * time.Second, PID: 5120, Database: "shop", Here: true, User: "shop", State: "active"}}
+	f.publication.is = postgres.PublicationFacts{Exists: true, Inserts: true}
+	f.slots.is = []postgres.SlotFacts{{Name: "postrider_shop", Plugin: postgres.StreamPlugin, Database: "shop", PID: 4711, Status: "reserved", Retained: 3 * mib}}
+	f.transactions.is = []postgres.OpenTransaction{{Age: 2 * time.Second, PID: 5120, Database: "shop", Here: true, User: "shop", State: "active"}}
 }
 
 func describeMySQL(f *facts) {

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/display"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // wantsStream reports whether somebody has asked for WAL streaming: in the configuration, or by
@@ -96,7 +96,7 @@ func checkReplication(f *facts) []Finding {
 		return fine("role " + role.Login + " needs no replication privilege for polling")
 	case !role.Replication:
 		return f.hindrance("role "+role.Login+" lacks the replication privilege, which WAL streaming needs",
-			phrase.SQL(pgstore.ReplicationAdvice(f.server.is.Managed, role.Login), "as an administrator. The role can then read changes to all tables"))
+			phrase.SQL(postgres.ReplicationAdvice(f.server.is.Managed, role.Login), "as an administrator. The role can then read changes to all tables"))
 	case role.ReplicationBy != "":
 		return fine("role " + role.Login + " has the replication privilege, as a member of " + role.ReplicationBy)
 	}
@@ -147,9 +147,9 @@ func checkPublication(f *facts) []Finding {
 }
 
 // ownSlot returns the name of the relays' slot, and the slot if it exists.
-func (f *facts) ownSlot() (name string, ours *pgstore.SlotFacts) {
+func (f *facts) ownSlot() (name string, ours *postgres.SlotFacts) {
 	name = cmp.Or(f.Config.WAL.Slot, wal.DefaultSlot(f.server.is.Database, f.schema()))
-	if i := slices.IndexFunc(f.slots.is, func(s pgstore.SlotFacts) bool { return s.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(f.slots.is, func(s postgres.SlotFacts) bool { return s.Name == name }); i >= 0 {
 		ours = &f.slots.is[i]
 	}
 	return name, ours
@@ -198,7 +198,7 @@ func checkSlot(f *facts) []Finding {
 	idle := []phrase.Step{phrase.Say("Drop the slot. A relay that streams creates a temporary one:"), dropOwnSlot(name)}
 	switch {
 	case !ours.Streams(database):
-		return f.hindrance(fmt.Sprintf("the slot name %s is taken by a slot that is not a %s slot of database %s", name, pgstore.StreamPlugin, database),
+		return f.hindrance(fmt.Sprintf("the slot name %s is taken by a slot that is not a %s slot of database %s", name, postgres.StreamPlugin, database),
 			phrase.Paste("wal: {slot: another_name}", "in the configuration file"))
 	case ours.Lost():
 		return f.streamProblem("the relays' slot "+name+" is invalid, because the server has removed WAL that it needed. No message is lost, and a running relay recreates the slot.",
@@ -236,9 +236,9 @@ func checkOtherSlots(f *facts) []Finding {
 	return found
 }
 
-func otherSlot(s *pgstore.SlotFacts, limit int64) []Finding {
+func otherSlot(s *postgres.SlotFacts, limit int64) []Finding {
 	text, leftOver := "this slot does not belong to Postrider", false
-	if s.Plugin == pgstore.StreamPlugin && strings.HasPrefix(s.Name, "postrider_") {
+	if s.Plugin == postgres.StreamPlugin && strings.HasPrefix(s.Name, "postrider_") {
 		text = "this slot seems to belong to a relay with another configuration, or to this database before it was renamed"
 		leftOver = s.PID == 0
 	}
@@ -271,10 +271,10 @@ func otherSlot(s *pgstore.SlotFacts, limit int64) []Finding {
 	return nil
 }
 
-func retained(s *pgstore.SlotFacts) string { return display.MiB(max(s.Retained, 0)) }
+func retained(s *postgres.SlotFacts) string { return display.MiB(max(s.Retained, 0)) }
 
 func dropSlot(name string) string {
-	return "SELECT pg_drop_replication_slot(" + pgstore.Literal(name) + ")"
+	return "SELECT pg_drop_replication_slot(" + postgres.Literal(name) + ")"
 }
 
 // dropOwnSlot is safe, because relays can read every message from the tables.

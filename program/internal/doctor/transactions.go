@@ -7,9 +7,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/storefindings"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Texts about an old transaction, on PostgreSQL and MySQL.
@@ -38,7 +38,7 @@ func checkTransactions(f *facts) []Finding {
 	if role := &f.role.is; hidden > 0 && f.role.err == nil && !role.ReadsStatistics {
 		// A relay does not need the privilege, so this is the normal case on a busy server.
 		found = fine("not checked: "+phrase.Count(hidden, "open transaction")+" of other roles, whose age this role is not allowed to see",
-			phrase.SQL("GRANT pg_read_all_stats TO "+pgstore.Identifier(role.Name), "optional. The role can then also read the queries of other roles"))
+			phrase.SQL("GRANT pg_read_all_stats TO "+postgres.Identifier(role.Name), "optional. The role can then also read the queries of other roles"))
 	}
 	found = append(found, f.oldest(true, "in this database")...)
 	return append(found, elsewhere...)
@@ -62,9 +62,9 @@ func seeTimers() []Finding {
 // oldest checks the oldest open transaction of this database, or of the other databases.
 func (f *facts) oldest(here bool, where string) []Finding {
 	open := f.transactions.is // the oldest first
-	i := slices.IndexFunc(open, func(o pgstore.OpenTransaction) bool { return o.Here == here && o.Age >= 0 })
+	i := slices.IndexFunc(open, func(o postgres.OpenTransaction) bool { return o.Here == here && o.Age >= 0 })
 	if i < 0 {
-		if slices.ContainsFunc(open, func(o pgstore.OpenTransaction) bool { return o.Here == here }) {
+		if slices.ContainsFunc(open, func(o postgres.OpenTransaction) bool { return o.Here == here }) {
 			return fine("no transaction that this role can see is open " + where)
 		}
 		return fine("no transaction is open " + where)
@@ -88,7 +88,7 @@ func (f *facts) oldest(here bool, where string) []Finding {
 }
 
 // holder describes who has opened the transaction.
-func holder(o *pgstore.OpenTransaction) string {
+func holder(o *postgres.OpenTransaction) string {
 	if o.PID == 0 {
 		return fmt.Sprintf("prepared as %q, user %s, database %s", o.Prepared, o.User, o.Database)
 	}
@@ -100,12 +100,12 @@ func holder(o *pgstore.OpenTransaction) string {
 }
 
 // end returns the steps that end the transaction.
-func end(o *pgstore.OpenTransaction) []phrase.Step {
+func end(o *postgres.OpenTransaction) []phrase.Step {
 	if o.PID == 0 {
 		return []phrase.Step{
 			phrase.Say("Let the application that prepared the transaction finish it. If it is abandoned, ask the application's owner which of these is right:"),
-			phrase.SQL("COMMIT PREPARED "+pgstore.Literal(o.Prepared), fmt.Sprintf("in database %q. Its changes are kept, and its messages are sent", o.Database)),
-			phrase.SQL("ROLLBACK PREPARED "+pgstore.Literal(o.Prepared), fmt.Sprintf("instead, in database %q. Its changes are lost", o.Database)),
+			phrase.SQL("COMMIT PREPARED "+postgres.Literal(o.Prepared), fmt.Sprintf("in database %q. Its changes are kept, and its messages are sent", o.Database)),
+			phrase.SQL("ROLLBACK PREPARED "+postgres.Literal(o.Prepared), fmt.Sprintf("instead, in database %q. Its changes are lost", o.Database)),
 		}
 	}
 	if o.State == storefindings.AwaitsStandby {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/display"
-	"github.com/postrider/postrider/store/pgstore"
 )
 
 // mostTables is how many of the largest tables the output names.
@@ -21,7 +21,7 @@ func checkSpace(f *facts) []Finding {
 	}
 	var sum int64
 	var largest []string
-	for i, t := range slices.SortedFunc(slices.Values(f.sizes.is), func(a, b pgstore.TableFacts) int { return cmp.Compare(b.Bytes, a.Bytes) }) {
+	for i, t := range slices.SortedFunc(slices.Values(f.sizes.is), func(a, b postgres.TableFacts) int { return cmp.Compare(b.Bytes, a.Bytes) }) {
 		sum += t.Bytes
 		if i < mostTables {
 			largest = append(largest, t.Name+" "+display.MiB(t.Bytes))
@@ -91,7 +91,7 @@ func checkFreezing(f *facts) []Finding {
 	if f.sizes.err != nil || len(f.sizes.is) == 0 {
 		return found // the check of the space says so
 	}
-	oldest := slices.MaxFunc(f.sizes.is, func(a, b pgstore.TableFacts) int { return cmp.Compare(a.FreezeAge, b.FreezeAge) })
+	oldest := slices.MaxFunc(f.sizes.is, func(a, b postgres.TableFacts) int { return cmp.Compare(a.FreezeAge, b.FreezeAge) })
 	var late []string
 	for _, t := range f.sizes.is {
 		if float64(t.FreezeAge) > lateFreeze*float64(t.FreezeMaxAge) {

@@ -16,7 +16,7 @@ import (
 // growAgainAfter is how long a pool does not try for an extra connection after it has failed to get one.
 const growAgainAfter = 2 * time.Second
 
-// Pool is a pgstore.DB whose size changes. It has one connection while its database is idle, and
+// Pool is a postgres.DB whose size changes. It has one connection while its database is idle, and
 // otherwise as many as the budget allows. It opens extra connections in the background. So statements
 // go on over the working ones while the server refuses logins.
 //
@@ -241,7 +241,7 @@ func (p *Pool) Close() {
 	}
 }
 
-// Begin implements pgstore.DB, like the following methods.
+// Begin implements postgres.DB, like the following methods.
 func (p *Pool) Begin(ctx context.Context) (pgx.Tx, error) { return p.take(ctx).Begin(ctx) }
 
 func (p *Pool) BeginTx(ctx context.Context, opts pgx.TxOptions) (pgx.Tx, error) {

@@ -19,7 +19,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
-	"github.com/postrider/postrider/program/internal/database/postgres"
+	"github.com/postrider/postrider/program/internal/database/pgdb"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/fleet"
 	"github.com/postrider/postrider/program/internal/routeguard"
@@ -164,14 +164,14 @@ func (f *fleetRelay) follow(ctx context.Context) {
 // an error.
 type homeRoster struct {
 	settings func() *config.Config
-	db       *postgres.DB // nil: not connected
+	db       *pgdb.DB // nil: not connected
 	// connecting gets the result of the connect that is under way. It is nil if there is none.
 	connecting chan connected
 	giveUp     context.CancelFunc // ends that connect
 }
 
 type connected struct {
-	db  *postgres.DB
+	db  *pgdb.DB
 	err error
 }
 
@@ -187,7 +187,7 @@ func (h *homeRoster) connect(ctx context.Context, c *config.Config) error {
 		go func() {
 			defer giveUp()
 			db, _, err := open(lasting, c, database.Opening{})
-			p, ok := db.(*postgres.DB)
+			p, ok := db.(*pgdb.DB)
 			if err == nil && !ok {
 				err = errors.Join(errors.New("a fleet works only on PostgreSQL"), db.Close())
 			}
@@ -199,7 +199,7 @@ func (h *homeRoster) connect(ctx context.Context, c *config.Config) error {
 		h.db, h.connecting = r.db, nil
 		return r.err
 	case <-ctx.Done():
-		return postgres.CannotConnect(c, errors.New("no host has answered yet"))
+		return pgdb.CannotConnect(c, errors.New("no host has answered yet"))
 	}
 }
 

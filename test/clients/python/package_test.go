@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -38,7 +39,7 @@ func TestThePackage(t *testing.T) {
 	const odd = `Odd "%s :p {ä}`
 	must(pgstore.Migrate(t.Context(), admin, pgstore.Options{Schema: odd, Shards: 1}))
 	must(pgstore.Migrate(t.Context(), admin, pgstore.Options{Schema: "large", Shards: 1}))
-	must(0, pgstore.AllowLargePayloads(t.Context(), admin, "large"))
+	must(0, postgres.AllowLargePayloads(t.Context(), admin, "large"))
 	env := []string{"URLS=" + string(must(json.Marshal(urls))), "ODD_SCHEMA=" + odd, "VECTORS=" + must(filepath.Abs(vectors)), keepBytecode}
 	run(t, dir, env, python, "-m", "unittest", "test_database", "test_libraries", "test_sessions", "test_order", "test_import", "test_overlap", "test_payloads", "test_topics", "test_round_trip", "test_plain", "test_many", "test_columns", "test_drain", "test_drain_commit", "test_drain_events", "test_limits", "test_timers", "test_decoders", "test_webhooks")
 	run(t, dir, append(env, "PSYCOPG2=1"), python, "-m", "unittest", "test_database")

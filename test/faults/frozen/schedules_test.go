@@ -9,8 +9,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -26,7 +26,7 @@ func changeSchedules(ctx context.Context, db string, runAt time.Time) error {
 		return err
 	}
 	defer conn.Close(ctx)
-	table, row := pgstore.Schedules(conn, ""), schedules.Row{Topic: "cleanup", ID: uuid.New(), Route: "main", Reached: runAt.Add(-time.Hour)}
+	table, row := postgres.Schedules(conn, ""), schedules.Row{Topic: "cleanup", ID: uuid.New(), Route: "main", Reached: runAt.Add(-time.Hour)}
 	if err := table.Declare(ctx, []schedules.Row{row}); err != nil {
 		return err
 	}

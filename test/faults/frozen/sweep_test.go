@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
@@ -104,7 +105,7 @@ var healing = subject{name: "heal", after: startRelay, prepare: func(r *rig) { r
 				return err
 			}
 			defer conn.Close(ctx)
-			c, err := pgstore.Acquire(ctx, conn, "", storage.Claim{Route: "main", Topics: []string{"**"}, Owner: "healer", TTL: lease, Hold: true}, nil)
+			c, err := postgres.Acquire(ctx, conn, "", storage.Claim{Route: "main", Topics: []string{"**"}, Owner: "healer", TTL: lease, Hold: true}, nil)
 			if err == nil {
 				_, err = c.Heal(ctx, "")
 			}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
@@ -32,7 +33,7 @@ func TestDumpKeepsTimers(t *testing.T) {
 		psql --quiet --single-transaction --set=ON_ERROR_STOP=1 --file=dump "$TO" >/dev/null`, "FROM="+from, "TO="+to)
 
 	pool := open(to)
-	pass, err := pgstore.TimerFirer(pool, "").Fire(t.Context())
+	pass, err := postgres.TimerFirer(pool, "").Fire(t.Context())
 	must(err)
 	var cancelled bool
 	must(pool.QueryRow(t.Context(), `SELECT postrider.cancel('t', 1)`).Scan(&cancelled))

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -86,7 +86,7 @@ func TestCleaningLeavesTheOverlap(t *testing.T) {
 	other.Said("adopted for another route")
 	r.run(1, "its rows go to route other", "status", "--check")
 	other.Stop()
-	must(pgstore.NewCleaner(r.pool, "", 2).Clean(t.Context(), relay.Retention{Sent: 1, Failed: relay.Keep}))(t)
+	must(postgres.NewCleaner(r.pool, "", 2).Clean(t.Context(), relay.Retention{Sent: 1, Failed: relay.Keep}))(t)
 	r.adopt("--switch")
 	r.relay().gets("a")
 	if out := r.run(0, "", "status"); strings.Contains(out, "its rows go to") {

@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -40,11 +40,11 @@ func TestAdviceForACapturedTableWithOddNames(t *testing.T) {
 	table := oddIdentifier("schema") + "." + oddIdentifier("table")
 	f.exec(`CREATE SCHEMA ` + oddIdentifier("schema") + `; CREATE TABLE ` + table + ` (id int PRIMARY KEY, ` + oddIdentifier("column") + ` text);
 		INSERT INTO ` + table + ` VALUES (1, 'a');
-		SELECT postrider.capture(` + pgstore.Literal(table) + `, ` + pgstore.Literal(oddName("topic")) + `, ARRAY[` + pgstore.Literal(oddName("column")) + `]);
+		SELECT postrider.capture(` + postgres.Literal(table) + `, ` + postgres.Literal(oddName("topic")) + `, ARRAY[` + postgres.Literal(oddName("column")) + `]);
 		ALTER TABLE ` + table + ` DISABLE TRIGGER USER`)
 	f.backfill(1, f.finds().Mend, oddName("table"), "--yes")
 	f.followOnce("disabled trigger")
-	f.expect(`SELECT topic || (convert_from(payload, 'UTF8')::json ->> `+pgstore.Literal(oddName("column"))+`) FROM postrider.log_0`, oddName("topic")+"a")
+	f.expect(`SELECT topic || (convert_from(payload, 'UTF8')::json ->> `+postgres.Literal(oddName("column"))+`) FROM postrider.log_0`, oddName("topic")+"a")
 
 	f.exec(`DROP TABLE ` + table + ` CASCADE`)
 	f.followOnce("was dropped")

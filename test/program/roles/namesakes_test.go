@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -55,9 +56,9 @@ func (r *rig) owned(ids []uint32) (found []uint32, description string) {
 // application creates a role for the application's objects.
 func (r *rig) application() string {
 	name := r.name[len(r.name)-16:] + " app"
-	r.exec(r.admin, `CREATE ROLE `+pgstore.Identifier(name))
+	r.exec(r.admin, `CREATE ROLE `+postgres.Identifier(name))
 	r.drops(name)
-	return pgstore.Identifier(name)
+	return postgres.Identifier(name)
 }
 
 // execAs runs sql as the role, in r's schema.
@@ -101,7 +102,7 @@ func TestNoScriptChangesANamesakeThatCameFirst(t *testing.T) {
 			if _, after := r.owned(ids); after != before {
 				t.Errorf("the application had\n%s\nand now has\n%s", before, after)
 			}
-			if _, err := pgstore.CheckSchema(t.Context(), r.admin, ""); err == nil {
+			if _, err := postgres.CheckSchema(t.Context(), r.admin, ""); err == nil {
 				r.exec(r.admin, `SELECT postrider.schedule('t', '{}', 'k', not_before => now()), postrider.scheduled(), postrider.cancel('t', 'k')`)
 			}
 		})
@@ -155,7 +156,7 @@ func TestASchemaOnlyDumpWithNamesakesIsCompletedAfterTheirRenaming(t *testing.T)
 	if _, err := pgstore.Migrate(t.Context(), r.admin, r.opts); err != nil {
 		t.Error(err)
 	}
-	if _, err := pgstore.CheckSchema(t.Context(), r.admin, ""); err != nil {
+	if _, err := postgres.CheckSchema(t.Context(), r.admin, ""); err != nil {
 		t.Error(err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
@@ -139,7 +140,7 @@ func publish(t *testing.T, r *rig) {
 	if _, err := pgstore.NewAdmin(pool, r.opts.Schema).Status(ctx, admin.StatusOptions{}); err != nil {
 		t.Errorf("a relay's figures: %v", err)
 	}
-	if _, err := pgstore.Members(ctx, pool, r.opts.Schema); err != nil {
+	if _, err := postgres.Members(ctx, pool, r.opts.Schema); err != nil {
 		t.Errorf("a relay: %v", err)
 	}
 	stop()
@@ -182,7 +183,7 @@ func view(t *testing.T, pool *pgxpool.Pool, schema pgstore.Schema) {
 	if _, err := a.Audit(ctx, 0, 10); err != nil {
 		t.Errorf("audit: %v", err)
 	}
-	if _, err := pgstore.CheckSchema(ctx, pool, schema); err != nil {
+	if _, err := postgres.CheckSchema(ctx, pool, schema); err != nil {
 		t.Errorf("migrate status: %v", err)
 	}
 	for _, sql := range []string{`SELECT count(*) FROM ` + schema.Table("messages"), `SELECT ` + schema.Table("shard_of") + `('a')`} {
