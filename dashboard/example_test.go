@@ -6,14 +6,29 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 
 	"github.com/postrider/postrider/dashboard"
-	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 func ExampleNew() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	dir, err := os.MkdirTemp("", "shop")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	store, err := sqlitestore.Open(ctx, filepath.Join(dir, "shop.db"), sqlitestore.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer store.Close()
+
 	d, err := dashboard.New(dashboard.Config{
-		Store: memstore.NewAdmin(memstore.New(memstore.Options{})), // or pgstore.NewAdmin(pool, "postrider")
+		Store: sqlitestore.NewAdmin(store.DB()), // or pgstore.NewAdmin(pool, "postrider")
 		Access: dashboard.Access{Identify: func(*http.Request) (dashboard.User, bool) {
 			return dashboard.User{}, false // ask your own authentication here
 		}},
@@ -21,8 +36,6 @@ func ExampleNew() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
 	go d.Run(ctx)
 
 	mux := http.NewServeMux()

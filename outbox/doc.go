@@ -25,16 +25,11 @@
 //	run a relay in your program  relay and your broker's package; on PostgreSQL also pgrelay
 //	embed or extend postrider    program
 //	test what you enqueue        outboxtest
-//	write tools for operators    admin
+//	show it to operators         dashboard, telemetry
 //
-// # Packages for authors of stores and brokers
+// # For authors of brokers
 //
-// A broker implements [Publisher] and inbox.Consumer. A store implements [Inserter], relay.Store,
-// inbox.Store and admin.Store. Package conformance tests both. The smallest implementations to
-// read are internal/testkit/membroker and internal/testkit/memstore. The packages under source/ are the relay's
-// readers for PostgreSQL.
-//
-// Applications do not need the optional interfaces of a Publisher ([Resolver], [CallLimiter],
-// [Fencer], [Pipeliner], [Reopener], [Checker], [Endpointer]) or of an Inserter ([KeyLocker],
-// [Scheduler]).
+// A broker implements [Publisher] and inbox.Consumer. Only [Publisher.Publish] is required. The optional
+// interfaces of a Publisher are [Resolver], [CallLimiter], [Fencer], [Pipeliner], [Reopener], [Checker] and
+// [Endpointer]. Those of an Inserter are [KeyLocker] and [Scheduler].
 package outbox

@@ -10,7 +10,9 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/defaults"
-	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -71,9 +73,16 @@ func (s Schema) openRoutes(t testing.TB, db any, routes []relay.Route) (store, [
 // longLease lets the check of the routes accept a long Route.PublishTimeout.
 const longLease = time.Hour
 
+// unusedStore is the store of a relay that never runs. It has only the methods that relay.New calls.
+type unusedStore struct{ relay.Store }
+
+func (unusedStore) Coverage() coverage.Tables  { return nil }
+func (unusedStore) Timers() timers.Firer       { return nil }
+func (unusedStore) Schedules() schedules.Table { return nil }
+
 // readersOf returns a reader for each route. It refuses the routes that a relay would refuse.
 func readersOf(routes []relay.Route) (readers []reader, err error) {
-	if _, err := relay.New(relay.Config{Store: memstore.New(memstore.Options{}), Routes: routes, Lease: longLease}); err != nil {
+	if _, err := relay.New(relay.Config{Store: unusedStore{}, Routes: routes, Lease: longLease}); err != nil {
 		return nil, err
 	}
 	for _, route := range routes {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
+	"path/filepath"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
+	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // exampleT stands in for the *testing.T of your test.
@@ -20,10 +22,23 @@ func (exampleT) Fatalf(format string, args ...any) { log.Panicf(format, args...)
 
 // A test checks what a transaction has enqueued, and then gives it to a handler.
 func Example() {
-	t, store := exampleT{}, memstore.New(memstore.Options{})
+	t := exampleT{}
+	dir, err := os.MkdirTemp("", "shop")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	store, err := sqlitestore.Open(t.Context(), filepath.Join(dir, "shop.db"), sqlitestore.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer store.Close()
 
-	tx := store.Begin()
-	err := outbox.NewWriter(store).Enqueue(t.Context(), tx, outbox.Message{
+	tx, err := store.DB().BeginTx(t.Context(), nil)
+	if err != nil {
+		t.Fatalf("begin: %v", err)
+	}
+	err = outbox.NewWriter(sqlitestore.SQL{}).Enqueue(t.Context(), tx, outbox.Message{
 		Topic: "orders", Key: "4711", Type: "order.created", Payload: []byte(`{"total":1990}`),
 	})
 	if err != nil {
@@ -35,7 +50,7 @@ func Example() {
 		t.Fatalf("commit: %v", err)
 	}
 
-	outboxtest.Drain(t, store, func(_ context.Context, m outbox.Message) error {
+	outboxtest.Drain(t, store.DB(), func(_ context.Context, m outbox.Message) error {
 		fmt.Println("handled", m.Type, m.Key)
 		return nil
 	})

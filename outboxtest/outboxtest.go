@@ -1,5 +1,5 @@
 // Package outboxtest lets an application's tests check what it enqueues, and run its handlers,
-// without a relay or a broker. It works on PostgreSQL, MySQL, MariaDB, SQLite and memstore.
+// without a relay or a broker. It works on PostgreSQL, MySQL, MariaDB and SQLite.
 //
 // Start with [RequireEnqueued] to test a producer, and with [NewWorker] to test handlers:
 //
@@ -35,7 +35,7 @@ type Schema string
 
 // RequireEnqueued fails the test unless the open transaction has enqueued exactly the wanted
 // messages, in any order. If want is empty, it requires that nothing was enqueued. tx is a pgx.Tx,
-// a *memstore.Tx, or an outbox.SQLTx that has QueryContext.
+// or an outbox.SQLTx that has QueryContext.
 //
 // Only the fields that a wanted message sets are compared, and only the headers that it names.
 // Payloads are equal if they have the same bytes or the same JSON value. CreatedAt and Replay are
@@ -53,8 +53,7 @@ func RequireEnqueued(t testing.TB, tx any, want ...outbox.Message) {
 // messages that have expired or are not due yet. An error from handle fails the test. handle may be
 // nil. Drain ignores topics; to test the handlers of routes, use Deliver.
 //
-// db is a pgx pool or connection, a *memstore.Store, or a value with the method QueryContext of
-// *sql.DB.
+// db is a pgx pool or connection, or a value with the method QueryContext of *sql.DB.
 //
 // Drain processes each message ID once. It records the IDs in the inbox, under the consumer name
 // "outboxtest". It deletes nothing, and does not affect relays. Tests that drain concurrently need a

@@ -2,6 +2,7 @@ package outboxtest_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -17,7 +18,6 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
@@ -78,10 +78,6 @@ func TestEveryStore(t *testing.T) {
 		db.SetMaxOpenConns(1) // Drain must not hold a connection while the handler runs
 		check(t, sqlitestore.Migrate(t.Context(), db, sqlitestore.Options{}))
 		testStore(t, "", db, sqlitestore.SQL{}, sqlitestore.Inbox{DB: db})
-	})
-	t.Run("memory", func(t *testing.T) {
-		store := memstore.New(memstore.Options{})
-		testStore(t, "", store, store, memstore.Inbox{Store: store})
 	})
 }
 
@@ -147,10 +143,20 @@ func testStore[Tx any](t *testing.T, s outboxtest.Schema, db any, inserter outbo
 	})
 }
 
+// openSQLite returns an empty outbox with one shard.
+func openSQLite(t *testing.T) *sql.DB {
+	t.Helper()
+	store, err := sqlitestore.Open(t.Context(), filepath.Join(t.TempDir(), "shop.db"), sqlitestore.Options{Shards: 1})
+	check(t, err)
+	t.Cleanup(func() { check(t, store.Close()) })
+	return store.DB()
+}
+
 func TestWhichMessagesMatch(t *testing.T) {
-	store := memstore.New(memstore.Options{})
-	tx := store.Begin()
-	check(t, outbox.NewWriter(store).Enqueue(t.Context(), tx,
+	tx, err := openSQLite(t).BeginTx(t.Context(), nil)
+	check(t, err)
+	defer tx.Rollback()
+	check(t, outbox.NewWriter(sqlitestore.SQL{}).Enqueue(t.Context(), tx,
 		outbox.Message{Topic: "a", Key: "k", Payload: []byte(`{"id":9007199254740993,"n":1}`), Headers: map[string]string{"x": "1", "y": "2"}},
 		outbox.Message{Topic: "a", Key: "k"}))
 	either := outbox.Message{Topic: "a"}
@@ -166,11 +172,12 @@ func TestWhichMessagesMatch(t *testing.T) {
 
 func TestDrainRefuses(t *testing.T) {
 	wantFailure(t, "string has no method QueryContext", func(t testing.TB) { outboxtest.Drain(t, "sqlite:shop.db", nil) })
-	store := memstore.New(memstore.Options{})
+	db := openSQLite(t)
 	echo := func(ctx context.Context, _ outbox.Message) error {
-		tx := store.Begin()
-		return errors.Join(outbox.NewWriter(store).Enqueue(ctx, tx, outbox.Message{Topic: "a"}), tx.Commit())
+		return sqlitestore.Inbox{DB: db}.InTx(ctx, func(tx *sql.Tx) error {
+			return outbox.NewWriter(sqlitestore.SQL{}).Enqueue(ctx, tx, outbox.Message{Topic: "a"})
+		})
 	}
 	check(t, echo(t.Context(), outbox.Message{}))
-	wantFailure(t, "its own messages", func(t testing.TB) { outboxtest.Drain(t, store, echo) })
+	wantFailure(t, "its own messages", func(t testing.TB) { outboxtest.Drain(t, db, echo) })
 }

@@ -13,7 +13,7 @@ import (
 
 // Reset deletes all messages, timers, schedules and inbox records, so that a test starts clean in a database that earlier
 // tests have used. It is only for test databases, and fails the test if a relay or worker is running there. db is as for
-// [Drain], but no *memstore.Store.
+// [Drain].
 func Reset(t testing.TB, db any) {
 	t.Helper()
 	Schema("").Reset(t, db)
@@ -22,7 +22,7 @@ func Reset(t testing.TB, db any) {
 // Reset is like the function [Reset], for this schema.
 func (s Schema) Reset(t testing.TB, db any) {
 	t.Helper()
-	from, err := s.openTables(t.Context(), db)
+	from, err := s.open(t.Context(), db)
 	if err == nil {
 		err = from.reset(t.Context())
 	}

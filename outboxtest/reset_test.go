@@ -12,7 +12,6 @@ import (
 
 	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
@@ -20,9 +19,6 @@ import (
 )
 
 func testReset[Tx any](t *testing.T, s outboxtest.Schema, db any, inserter outbox.Inserter[Tx], store inbox.Store[Tx]) {
-	if _, inMemory := db.(*memstore.Store); inMemory {
-		return
-	}
 	ctx, writer := t.Context(), outbox.NewWriter(inserter)
 	handled := 0
 	publisher := inbox.New(store, "reset", inbox.Options{}).Publisher(func(context.Context, Tx, outbox.Message) error {

@@ -33,9 +33,9 @@ type tables struct {
 
 func ignore(rows) error { return nil }
 
-// openTables finds out which database db is. It tries PostgreSQL first, because there a statement
+// open finds out which database db is. It tries PostgreSQL first, because there a statement
 // that fails ends the transaction.
-func (s Schema) openTables(ctx context.Context, db any) (database, error) {
+func (s Schema) open(ctx context.Context, db any) (store, error) {
 	query, err := queryOf(db)
 	if err != nil {
 		return nil, err
@@ -203,7 +203,7 @@ func queryOf(db any) (queryFunc, error) {
 			return forEach(r, each)
 		}, nil
 	}
-	return nil, fmt.Errorf("%T has no method QueryContext, and is not from pgx or memstore: with GORM or sqlitestore.Store, pass the result of DB()", db)
+	return nil, fmt.Errorf("%T has no method QueryContext, and is not from pgx: with GORM or sqlitestore.Store, pass the result of DB()", db)
 }
 
 func forEach(r rows, each func(rows) error) error {

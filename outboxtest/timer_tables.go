@@ -3,14 +3,11 @@ package outboxtest
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
-	"github.com/postrider/postrider/internal/testkit/memstore"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -105,27 +102,4 @@ func (t mysqlTables) fire(ctx context.Context, timer timers.Timer) error {
 		SELECT id, topic, message_key, type, payload, content_type, headers, `
 	expires := expiry(timer, func(at time.Time) string { return at.Format("'2006-01-02 15:04:05.000000'") })
 	return t.query.moveTimer(ctx, timer, insert+expires)
-}
-
-func (m memory) timers(ctx context.Context) (all []timers.Timer, err error) {
-	table := memstore.NewAdmin(m.store).TimerTable()
-	for query := (timers.Query{Payloads: true, Limit: 1000}); ; {
-		page, err := table.Scan(ctx, query)
-		if err != nil || len(page) == 0 {
-			slices.SortStableFunc(all, func(a, b timers.Timer) int { return a.CreatedAt.Compare(b.CreatedAt) })
-			return all, err
-		}
-		all = append(all, page...)
-		query.After = new(page[len(page)-1].Name())
-	}
-}
-
-func (m memory) fire(ctx context.Context, t timers.Timer) error {
-	return memstore.Inbox{Store: m.store}.InTx(ctx, func(tx *memstore.Tx) error {
-		if waiting, err := m.store.Cancel(ctx, tx, t.Topic, t.Key, t.Type); err != nil || !waiting {
-			return err
-		}
-		t.NotBefore, t.CreatedAt = time.Time{}, time.Time{}
-		return m.store.Insert(ctx, tx, []outbox.Message{t.Message})
-	})
 }

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
@@ -21,6 +22,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // A relay decides what happens in each scenario. The Worker, and drain in Node.js and Python, must do the same.
@@ -42,7 +44,11 @@ func TestVectors(t *testing.T) {
 // advancer lets time pass, delivers what is due, and returns the messages that have failed meanwhile.
 type advancer func(time.Duration) (failed []string)
 
-func startRelay(t *testing.T, store *memstore.Store, route relay.Route) advancer {
+// writer commits the messages and timers of a step.
+type writer func(step)
+
+func startRelay(t *testing.T, route relay.Route) (writer, advancer) {
+	store := memstore.New(memstore.Options{Shards: 1})
 	const poll = 50 * time.Millisecond
 	r, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{route}, MaxPollInterval: poll, Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
@@ -51,7 +57,7 @@ func startRelay(t *testing.T, store *memstore.Store, route relay.Route) advancer
 	t.Cleanup(func() { check(t, <-ended) })
 	time.Sleep(time.Minute) // it takes its leases
 	reported := map[string]bool{}
-	return func(d time.Duration) (failed []string) {
+	return writerTo(t, store, memstore.Inbox{Store: store}), func(d time.Duration) (failed []string) {
 		time.Sleep(cmp.Or(d, 2*poll)) // after a write, the relay needs a poll to find it
 		synctest.Wait()
 		for _, p := range store.Parked(route.Name) {
@@ -64,9 +70,10 @@ func startRelay(t *testing.T, store *memstore.Store, route relay.Route) advancer
 	}
 }
 
-func startWorker(t *testing.T, store *memstore.Store, route relay.Route) advancer {
-	w := outboxtest.NewWorker(t, store, route)
-	return func(d time.Duration) (failed []string) {
+func startWorker(t *testing.T, route relay.Route) (writer, advancer) {
+	db := openSQLite(t)
+	w := outboxtest.NewWorker(t, db, route)
+	return writerTo(t, sqlitestore.SQL{}, sqlitestore.Inbox{DB: db}), func(d time.Duration) (failed []string) {
 		w.Advance(d)
 		for _, f := range w.DeliverDue() {
 			failed = append(failed, string(f.Message.Payload))
@@ -76,13 +83,12 @@ func startWorker(t *testing.T, store *memstore.Store, route relay.Route) advance
 }
 
 // play returns the scenario's steps with their results.
-func play(t *testing.T, s scenario, start func(*testing.T, *memstore.Store, relay.Route) advancer) (played []step) {
+func play(t *testing.T, s scenario, start func(*testing.T, relay.Route) (writer, advancer)) (played []step) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New(memstore.Options{Shards: 1})
 		handler := &scriptedHandler{batchSize: s.options.BatchSize, givesUp: s.options.GiveUp, outcomes: maps.Clone(s.outcomes)}
-		advance := start(t, store, s.options.route(handler))
+		write, advance := start(t, s.options.route(handler))
 		for _, step := range s.steps {
-			step.write(t, store)
+			write(step)
 			step.Failed = advance(seconds(step.Advance))
 			step.Calls = handler.takeCalls()
 			played = append(played, step)
@@ -104,19 +110,22 @@ func (o options) route(handler outbox.Publisher) relay.Route {
 	return route
 }
 
-func (s step) write(t *testing.T, store *memstore.Store) {
-	ctx, writer, tx := t.Context(), outbox.NewWriter(store), store.Begin()
-	for _, m := range s.Enqueue {
-		check(t, writer.Enqueue(ctx, tx, m.fromNow()))
+func writerTo[Tx any](t *testing.T, inserter outbox.Inserter[Tx], store inbox.Store[Tx]) writer {
+	ctx, events := t.Context(), outbox.NewWriter(inserter)
+	return func(s step) {
+		check(t, store.InTx(ctx, func(tx Tx) (err error) {
+			for _, m := range s.Enqueue {
+				check(t, events.Enqueue(ctx, tx, m.fromNow()))
+			}
+			for _, m := range s.Schedule {
+				check(t, events.Schedule(ctx, tx, outbox.Timer{Message: m.fromNow(), Latest: after(m.Latest)}))
+			}
+			if s.Cancel != "" {
+				_, err = events.Cancel(ctx, tx, "steps", s.Cancel, "")
+			}
+			return err
+		}))
 	}
-	for _, m := range s.Schedule {
-		check(t, writer.Schedule(ctx, tx, outbox.Timer{Message: m.fromNow(), Latest: after(m.Latest)}))
-	}
-	if s.Cancel != "" {
-		_, err := writer.Cancel(ctx, tx, "steps", s.Cancel, "")
-		check(t, err)
-	}
-	check(t, tx.Commit())
 }
 
 func (m message) fromNow() outbox.Message {

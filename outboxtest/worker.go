@@ -38,7 +38,7 @@ type Failure struct {
 //
 // For postrider.Handler values, db must be a pgx pool. A handler that consumes from a broker
 // (Handler.From) receives the committed messages directly, and replaces a Publish handler with the same
-// name. Any other Publish handler calls its publisher, so give it a membroker.Publisher or leave it out.
+// name. Any other Publish handler calls its publisher, so give it a fake one or leave it out.
 // For routes, db is as for [Drain].
 func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
 	t.Helper()

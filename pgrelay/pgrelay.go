@@ -32,11 +32,15 @@ import (
 //
 // The relay does not close the pool. If the application uses all connections of the pool,
 // messages wait. So give the relay of a busy application its own pool, and set that up with
-// pgstore.Watchful. Handlers may share that pool. poll.Config says what a pool needs
-// behind a pooler.
+// pgstore.Watchful. Handlers may share that pool. Each lease uses up to two connections at a time,
+// and the relay one more. With a pool of at least four connections, an idle relay also keeps a
+// connection for notifications, which does not count against the pool's size.
 //
-// For other polling intervals, or to stream the write-ahead log, call poll.New and relay.New
-// yourself.
+// Behind a pooler that shares sessions, the pool must not use named prepared statements: set
+// pgx.QueryExecModeCacheDescribe. The search_path of the pool's role must not name a schema
+// before pg_catalog.
+//
+// To stream the write-ahead log, use program.Run instead.
 func New(pool *pgxpool.Pool, schema pgstore.Schema, config relay.Config) (*relay.Relay, error) {
 	var errs []error
 	if pool == nil {

@@ -3,45 +3,64 @@ package relay_test
 import (
 	"context"
 	"fmt"
-	"time"
+	"log"
+	"os"
+	"path/filepath"
 
-	"github.com/postrider/postrider/internal/testkit/membroker"
-	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/sqlitestore"
 )
 
-// A relay between a store and a broker in memory. With a database only the
-// store and the publisher are others.
+// channel is a publisher of our own. The packages under broker/ have those for real brokers.
+type channel chan outbox.Message
+
+func (c channel) Publish(_ context.Context, messages []outbox.Message) []outbox.Result {
+	for _, m := range messages {
+		c <- m
+	}
+	return make([]outbox.Result, len(messages)) // a result without an error means "sent"
+}
+
+// A relay between SQLite and a channel. For PostgreSQL, pgrelay.New takes the same Config without a Store.
 func ExampleNew() {
-	store, broker := memstore.New(memstore.Options{}), membroker.New()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	dir, err := os.MkdirTemp("", "shop")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	store, err := sqlitestore.Open(ctx, filepath.Join(dir, "shop.db"), sqlitestore.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer store.Close()
+
+	sent := make(channel, 1)
 	r, err := relay.New(relay.Config{
-		Store: store,
-		Routes: []relay.Route{{
-			Name: "orders", Topics: []string{"orders"},
-			Publisher: &membroker.Publisher{Broker: broker},
-		}},
+		Store:  store,
+		Routes: []relay.Route{{Name: "orders", Topics: []string{"orders"}, Publisher: sent}},
 	})
 	if err != nil {
-		fmt.Println(err)
-		return
+		log.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- r.Run(ctx) }()
 
-	tx := store.Begin()
-	err = outbox.NewWriter(store).Enqueue(ctx, tx, outbox.Message{Topic: "orders", Key: "4711", Payload: []byte("placed")})
+	tx, err := store.DB().BeginTx(ctx, nil)
 	if err != nil {
-		fmt.Println(err)
+		log.Fatal(err)
+	}
+	err = outbox.NewWriter(sqlitestore.SQL{}).Enqueue(ctx, tx, outbox.Message{Topic: "orders", Key: "4711", Payload: []byte("placed")})
+	if err != nil {
+		log.Fatal(err)
 	}
 	if err := tx.Commit(); err != nil {
-		fmt.Println(err)
+		log.Fatal(err)
 	}
-	for len(broker.Messages("orders")) == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	m := <-sent
 	stop()
-	fmt.Println(<-done, string(broker.Messages("orders")[0].Payload), r.Stats().Routes[0].Sent)
+	fmt.Println(<-done, string(m.Payload), r.Stats().Routes[0].Sent)
 	// Output: <nil> placed 1
 }

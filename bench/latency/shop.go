@@ -78,11 +78,7 @@ func (s *shop) connect(ctx context.Context, emulator *awsemulator.Server) error 
 	if err != nil {
 		return err
 	}
-	store, err := s.db.RelayStore()
-	if err != nil {
-		return err
-	}
-	s.relay, err = relay.New(relay.Config{Store: store, Routes: []relay.Route{{
+	s.relay, err = s.db.NewRelay(relay.Config{Routes: []relay.Route{{
 		Name: "orders", Topics: []string{event.Topic}, Publisher: noting{publisher, s},
 	}}})
 	return err

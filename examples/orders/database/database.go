@@ -15,14 +15,14 @@ import (
 )
 
 // Database is an open database. The order service uses its fields; only
-// the demo, which has the relay in the same process, uses RelayStore.
+// the demo, which has the relay in the same process, uses NewRelay.
 type Database struct {
 	DB       *sql.DB
 	Dialect  order.Dialect
 	Inserter outbox.Inserter[*sql.Tx]
 
-	relayStore func() (relay.Store, error)
-	closers    []func() error
+	newRelay func(relay.Config) (*relay.Relay, error)
+	closers  []func() error
 }
 
 // Open connects to the database and creates what is missing in it. The schema
@@ -54,10 +54,10 @@ func Open(ctx context.Context, where config.Database, schema string) (*Database,
 	return d, nil
 }
 
-// RelayStore is the database as the relay sees it. It is closed with d.
-func (d *Database) RelayStore() (relay.Store, error) { return d.relayStore() }
+// NewRelay returns a relay for the database. Its connections are closed with d.
+func (d *Database) NewRelay(c relay.Config) (*relay.Relay, error) { return d.newRelay(c) }
 
-// Close closes everything that Open and RelayStore opened.
+// Close closes everything that Open and NewRelay opened.
 func (d *Database) Close() error {
 	var errs []error
 	for i := len(d.closers) - 1; i >= 0; i-- {

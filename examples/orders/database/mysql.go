@@ -18,13 +18,14 @@ func openMySQL(ctx context.Context, url string) (*Database, error) {
 	if err := mysqlstore.Migrate(ctx, db, mysqlstore.Options{}); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
-	d.relayStore = func() (relay.Store, error) {
+	d.newRelay = func(c relay.Config) (*relay.Relay, error) {
 		store, err := mysqlstore.Open(ctx, cfg)
 		if err != nil {
 			return nil, err
 		}
 		d.closers = append(d.closers, store.Close)
-		return store, nil
+		c.Store = store
+		return relay.New(c)
 	}
 	return d, nil
 }

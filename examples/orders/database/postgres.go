@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"github.com/postrider/postrider/internal/postgres/poll"
+	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -32,12 +32,12 @@ func openPostgres(ctx context.Context, url, schema string) (*Database, error) {
 	}
 	d.DB = stdlib.OpenDBFromPool(pool)
 	d.closers = append(d.closers, d.DB.Close)
-	d.relayStore = func() (relay.Store, error) {
+	d.newRelay = func(c relay.Config) (*relay.Relay, error) {
 		own, err := d.openPool(url, relayConnections)
 		if err != nil {
 			return nil, err
 		}
-		return poll.New(poll.Config{Pool: own, Schema: pgstore.Schema(schema)})
+		return pgrelay.New(own, pgstore.Schema(schema), c)
 	}
 	return d, nil
 }

@@ -13,9 +13,12 @@ func openSQLite(ctx context.Context, path string) (*Database, error) {
 		return nil, err
 	}
 	return &Database{
-		DB:         store.DB(),
-		Inserter:   sqlitestore.SQL{},
-		relayStore: func() (relay.Store, error) { return store, nil },
-		closers:    []func() error{store.Close},
+		DB:       store.DB(),
+		Inserter: sqlitestore.SQL{},
+		newRelay: func(c relay.Config) (*relay.Relay, error) {
+			c.Store = store
+			return relay.New(c)
+		},
+		closers: []func() error{store.Close},
 	}, nil
 }

@@ -16,11 +16,11 @@ var ownBegins = map[string]int{
 	"program/internal/database/pgdb/session.go":  1, // it locks nothing
 	"program/internal/database/sqlite/sqlite.go": 1, // SQLite
 	"program/internal/fleet/pool.go":             2, // it passes calls on
-	"internal/postgres/admin_audit.go":               1, // a savepoint
-	"internal/postgres/history.go":                   2, // it passes calls on
+	"internal/postgres/admin_audit.go":           1, // a savepoint
+	"internal/postgres/history.go":               2, // it passes calls on
 	"store/pgstore/inbox.go":                     1, // it runs a user's handler
 	"store/pgstore/inbox_tx.go":                  3, // likewise
-	"internal/postgres/script.go":                    1, // pgtx.LimitScript follows
+	"internal/postgres/script.go":                1, // pgtx.LimitScript follows
 }
 
 // The server would keep the locks of any other transaction for as long as its client is frozen.

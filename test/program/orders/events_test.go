@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/postrider/postrider/examples/orders/database"
 	"github.com/postrider/postrider/examples/orders/event"
 	"github.com/postrider/postrider/examples/orders/order"
 	"github.com/postrider/postrider/outbox"
@@ -34,14 +35,13 @@ func (e *events) Publish(_ context.Context, msgs []outbox.Message) []outbox.Resu
 func readEvents(t testing.TB, s *shop) *events {
 	t.Helper()
 	e := &events{t: t, shop: s}
-	startRelay(t, s.relayStore(t), e)
+	startRelay(t, s.database, e)
 	return e
 }
 
-func startRelay(t testing.TB, store relay.Store, publisher outbox.Publisher) {
+func startRelay(t testing.TB, db *database.Database, publisher outbox.Publisher) {
 	t.Helper()
-	r, err := relay.New(relay.Config{
-		Store:  store,
+	r, err := db.NewRelay(relay.Config{
 		Routes: []relay.Route{{Name: "orders", Topics: []string{event.Topic}, Publisher: publisher}},
 		Logger: quiet(t),
 	})

@@ -30,7 +30,7 @@ func TestOrdersReachFulfilment(t *testing.T) {
 	const clients, each = 8, 5
 	onEach(t, func(t *testing.T, url string) {
 		s, a := openShop(t, url), newAWS(t)
-		startRelay(t, s.relayStore(t), a.publisher())
+		startRelay(t, s.database, a.publisher())
 		a.consume()
 		atOnce(clients, func(client int) (last answer) {
 			for i := range each {
@@ -63,11 +63,7 @@ func TestEventIsGolden(t *testing.T) {
 		if o.CreatedAt != "2026-07-30T20:27:10.628Z" {
 			t.Errorf("created at %s", o.CreatedAt)
 		}
-		store, err := db.RelayStore()
-		if err != nil {
-			t.Fatal(err)
-		}
-		startRelay(t, store, a.publisher())
+		startRelay(t, db, a.publisher())
 
 		m := a.receive(a.queue)
 		golden := `{"orderId":"` + o.ID + `","customerId":"c1","amountCents":4999,"createdAt":"2026-07-30T20:27:10.628Z"}`
@@ -159,7 +155,7 @@ func TestTwoBadAmongMany(t *testing.T) {
 			s.inTx(func(tx *sql.Tx) error { return writer.Enqueue(t.Context(), tx, messages[:n]...) })
 			messages = messages[n:]
 		}
-		startRelay(t, s.relayStore(t), a.publisher())
+		startRelay(t, s.database, a.publisher())
 		a.consume()
 		a.expectFulfilled(orders)
 

@@ -22,7 +22,6 @@ import (
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // onEach runs a test on each kind of database.
@@ -74,7 +73,7 @@ type shop struct {
 	// logTables hold the outbox's messages, parkedTable those set aside.
 	logTables   []string
 	parkedTable string
-	relayStore  func(testing.TB) relay.Store
+	database    *database.Database
 }
 
 func openShop(t testing.TB, url string) *shop {
@@ -94,14 +93,7 @@ func openShop(t testing.TB, url string) *shop {
 	if db.Dialect == order.MySQL {
 		s.logTables = append(s.logTables, "postrider_outbox")
 	}
-	s.relayStore = func(t testing.TB) relay.Store {
-		t.Helper()
-		store, err := db.RelayStore()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return store
-	}
+	s.database = db
 	return s
 }
 

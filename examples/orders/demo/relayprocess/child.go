@@ -67,21 +67,12 @@ func serve(ctx context.Context, s Settings, to *reporter, log *slog.Logger) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	store, err := db.RelayStore()
-	if err != nil {
-		return err
-	}
-	shards, err := store.Shards(ctx)
-	if err != nil {
-		return err
-	}
 	publisher, end, err := OpenPublisher(s.To, s.Endpoint)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, end()) }()
-	r, err := relay.New(relay.Config{
-		Store:  store,
+	r, err := db.NewRelay(relay.Config{
 		Owner:  owner,
 		Routes: []relay.Route{{Name: "orders", Topics: []string{event.Topic}, Publisher: &watched{publisher, to}}},
 		Logger: log,
@@ -91,7 +82,7 @@ func serve(ctx context.Context, s Settings, to *reporter, log *slog.Logger) (err
 	}
 	watching, done := context.WithCancel(context.WithoutCancel(ctx))
 	var watcher sync.WaitGroup
-	watcher.Go(func() { to.watch(watching, r, shards) })
+	watcher.Go(func() { to.watch(watching, r) })
 	err = r.Run(ctx)
 	done()
 	watcher.Wait()
@@ -167,12 +158,12 @@ func (r *reporter) say(about report) {
 }
 
 // watch reports the status whenever it changes.
-func (r *reporter) watch(ctx context.Context, of *relay.Relay, shards int) {
+func (r *reporter) watch(ctx context.Context, of *relay.Relay) {
 	tick := time.NewTicker(statusEvery)
 	defer tick.Stop()
 	last := Status{}
 	for {
-		if now := look(of, shards); now != last {
+		if now := look(of); now != last {
 			last = now
 			r.say(report{Kind: status, At: time.Now(), Status: &now})
 		}
@@ -184,12 +175,12 @@ func (r *reporter) watch(ctx context.Context, of *relay.Relay, shards int) {
 	}
 }
 
-func look(r *relay.Relay, shards int) Status {
+func look(r *relay.Relay) Status {
 	var s Status
 	if routes := r.Stats().Routes; len(routes) == 1 {
 		route := routes[0]
 		s = Status{
-			Ready:       route.ShardsHeld == shards,
+			Ready:       route.Quota > 0 && route.ShardsHeld == route.Quota,
 			Away:        route.BreakerOpen,
 			Unavailable: route.Unavailable,
 			Retried:     route.Retried,
