@@ -274,6 +274,7 @@ func (w *Worker) Stats() relay.Stats {
 }
 
 // Status asks the database for the backlog and the failed messages of all routes, as `postrider status` does.
+// It is for package telemetry: pass the Worker to NewWorkerCollector.
 func (w *Worker) Status(ctx context.Context, options admin.StatusOptions) (admin.Status, error) {
 	pool := w.pool
 	if current := w.current.Load(); current != nil {

@@ -21,9 +21,9 @@ import (
 const (
 	DefaultFile        = "postrider.yaml" // read from the working directory, if it exists
 	DefaultSchema      = "postrider"
-	DefaultHTTP        = "127.0.0.1:8080"
-	DefaultConnections = 8
-	DefaultMaxRetained = ByteSize(1 << 30)
+	defaultHTTP        = "127.0.0.1:8080"
+	defaultConnections = 8
+	defaultMaxRetained = ByteSize(1 << 30)
 )
 
 // Config contains all settings. It is complete and valid.
@@ -49,7 +49,7 @@ type Config struct {
 	// WAL configures the stream of the write-ahead log.
 	WAL WAL
 	// Lease is the lease duration: how long another relay waits before it takes over from a relay
-	// that has crashed. The default is defaults.Lease, 15 s.
+	// that has crashed. The default is 15 s.
 	Lease time.Duration
 	// MaxPollInterval is the longest pause between two polls; see relay.Config. The default is 250 ms,
 	// and 1 s in a fleet.
@@ -58,7 +58,7 @@ type Config struct {
 	// wake the relay.
 	MaxPollIntervalSet bool
 	// HTTP is the address on which the relay serves health and metrics. It is empty if the
-	// relay must not listen. The default is DefaultHTTP.
+	// relay must not listen. The default is 127.0.0.1:8080.
 	HTTP string
 	// HTTPSet means that the operator has set the address. In that case it is an error if
 	// the relay cannot listen there.

@@ -324,12 +324,12 @@ func TestDatabaseForms(t *testing.T) {
 
 func TestUnits(t *testing.T) {
 	for s, want := range map[string]ByteSize{"0B": 0, "1B": 1, "64MiB": 64 << 20, "1kB": 1000, "3TiB": 3 << 40, "9223372036854775807B": 1<<63 - 1} {
-		if got, err := ParseByteSize(s); got != want || err != nil {
+		if got, err := parseByteSize(s); got != want || err != nil {
 			t.Errorf("%s = %d, %v", s, got, err)
 		}
 	}
 	for _, s := range []string{"", "64", "MiB", "-1B", "+1B", "1.5MiB", "1,5MiB", "1Mb", "1M", "1 MiB", "1mib", "1MB1", "9223372036854775808B", "9223372036854775807KiB", "1_0B", "0x1B"} {
-		if got, err := ParseByteSize(s); err == nil {
+		if got, err := parseByteSize(s); err == nil {
 			t.Errorf("%q was taken for %d", s, got)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/postrider/postrider/internal/text/clean"
 )
 
-// DefaultDashboardHTTP is the default address of `postrider dashboard`.
-const DefaultDashboardHTTP = "127.0.0.1:8090"
+// defaultDashboardHTTP is the default address of `postrider dashboard`.
+const defaultDashboardHTTP = "127.0.0.1:8090"
 
 // minToken is the minimum length of a token, as in the package dashboard.
 const minToken = 16
@@ -41,9 +41,9 @@ func (d *Dashboard) Guarded() bool {
 var headerName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
 func (l *loader) dashboard() Dashboard {
-	d := Dashboard{HTTP: DefaultDashboardHTTP, InRelay: true, MaxAge: time.Minute}
+	d := Dashboard{HTTP: defaultDashboardHTTP, InRelay: true, MaxAge: time.Minute}
 	if v, ok := l.pick("dashboard.http"); ok {
-		if d.HTTP = l.http(v, DefaultDashboardHTTP, ""); d.HTTP == "" {
+		if d.HTTP = l.http(v, defaultDashboardHTTP, ""); d.HTTP == "" {
 			l.bad(v, "cannot be off", "set dashboard.in_relay to false, if relays must not serve the dashboard")
 		}
 	}

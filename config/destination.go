@@ -36,8 +36,8 @@ func (d Destination) URL() string {
 // stdout is the scheme of the destination that prints messages.
 const stdout = scheme.Stdout
 
-// Schemes lists the schemes that this version supports.
-var Schemes = scheme.Where(func(scheme.Facts) bool { return true })
+// schemes lists the schemes that this version supports.
+var schemes = scheme.Where(func(scheme.Facts) bool { return true })
 
 var destinationForms = scheme.Forms()
 
@@ -95,7 +95,7 @@ func parseDestination(text string) (d Destination, what, mend string) {
 	case !found || !word(given):
 		return d, "is not a destination", "write " + destinationForms
 	case !known:
-		return d, "unknown scheme " + quote(given), didYouMean(given, Schemes) + " (as in " + destinationForms + ")"
+		return d, "unknown scheme " + quote(given), didYouMean(given, schemes) + " (as in " + destinationForms + ")"
 	case facts.Names != nil:
 		what, mend = checkResource(facts, name)
 	case name == "" || name[0] == '/' || name[0] == '?' || name[0] == '#':

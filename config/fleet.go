@@ -17,7 +17,7 @@ import (
 // Default limits in a fleet. They are lower because they apply to each database.
 const (
 	DefaultFleetInFlightBytes    = ByteSize(8 << 20)
-	DefaultFleetInFlightMessages = 2000
+	defaultFleetInFlightMessages = 2000
 	DefaultFleetConnections      = 4
 )
 
@@ -216,5 +216,5 @@ func (l *loader) checkFleet(c *Config) {
 		l.bad(v, "a fleet only polls, because each stream would decode the write-ahead log of the whole server", "remove the setting")
 	}
 	c.Source = SourcePoll
-	c.Limits.InFlightBytes, c.Limits.InFlightMessages, c.Limits.Connections = DefaultFleetInFlightBytes, DefaultFleetInFlightMessages, DefaultFleetConnections
+	c.Limits.InFlightBytes, c.Limits.InFlightMessages, c.Limits.Connections = DefaultFleetInFlightBytes, defaultFleetInFlightMessages, DefaultFleetConnections
 }

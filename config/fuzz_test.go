@@ -223,7 +223,7 @@ func TestRoundTrip(t *testing.T) {
 		c := &Config{
 			Dashboard: defaultDashboard,
 			Database:  Database{Kind: SQLite, Path: rapid.StringMatching(`[a-z $%:'"{}\[\]#&*!|>@,-]{0,12}[a-z]`).Draw(t, "path")},
-			Schema:    "postrider", Source: pick("source", "auto", "poll"), WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: duration("lease", MinLease, MaxLease),
+			Schema:    "postrider", Source: pick("source", "auto", "poll"), WAL: WAL{MaxRetained: defaultMaxRetained}, Lease: duration("lease", minLease, maxLease),
 			MaxPollInterval: duration("max_poll_interval", time.Millisecond, time.Second),
 			Retention:       relay.Retention{Sent: duration("sent", relay.Keep, maxRetention), Failed: duration("failed", relay.Keep, maxRetention)},
 			HTTP:            pick("http", "", "127.0.0.1:0", ":9000", "[::1]:80"), HTTPSet: true, RetentionSet: true, ParkedPendingSet: true, MaxPollIntervalSet: true,
@@ -245,7 +245,7 @@ func TestRoundTrip(t *testing.T) {
 			c.WAL = WAL{
 				Slot:        rapid.StringMatching(`|[a-z0-9_]{1,63}`).Draw(t, "slot"),
 				Publication: rapid.StringMatching(`|[A-Z][A-Za-z0-9 $:#{}'*,-]{0,20}[a-z]`).Draw(t, "publication"),
-				MaxRetained: ByteSize(rapid.Int64Range(int64(MinRetained), int64(MaxRetained)).Draw(t, "retained")),
+				MaxRetained: ByteSize(rapid.Int64Range(int64(minRetained), int64(maxRetained)).Draw(t, "retained")),
 			}
 		}
 		c.Database = d
@@ -259,7 +259,7 @@ func TestRoundTrip(t *testing.T) {
 		}
 		for i := range rapid.IntRange(0, 4).Draw(t, "routes") {
 			first := duration("initial", time.Millisecond, 24*time.Hour)
-			scheme, encodings := pick("scheme", Schemes...), []string{"raw", "base64"}
+			scheme, encodings := pick("scheme", schemes...), []string{"raw", "base64"}
 			if scheme != "sqs" && scheme != "sns" {
 				encodings = encodings[:1]
 			}

@@ -43,8 +43,8 @@ func Load(in Input) (*Config, error) {
 		l.env[name] = text
 	}
 	c := &Config{
-		Schema: DefaultSchema, Source: "auto", WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: defaults.Lease, HTTP: DefaultHTTP,
-		Limits: Limits{InFlightBytes: defaults.InFlightBytes, InFlightMessages: defaults.InFlightMessages, ParkedPending: defaults.ParkedPending, Connections: DefaultConnections},
+		Schema: DefaultSchema, Source: "auto", WAL: WAL{MaxRetained: defaultMaxRetained}, Lease: defaults.Lease, HTTP: defaultHTTP,
+		Limits: Limits{InFlightBytes: defaults.InFlightBytes, InFlightMessages: defaults.InFlightMessages, ParkedPending: defaults.ParkedPending, Connections: defaultConnections},
 		Log:    Log{Format: "text", Level: "info"},
 	}
 	l.remember(c)
@@ -69,10 +69,10 @@ func Load(in Input) (*Config, error) {
 	leaseAt := value{}
 	if v, ok := l.pick("lease"); ok {
 		leaseAt = v
-		c.Lease = l.duration(v, defaults.Lease, MinLease, MaxLease)
+		c.Lease = l.duration(v, defaults.Lease, minLease, maxLease)
 	}
 	if v, ok := l.pick("http"); ok {
-		c.HTTPSet, c.HTTP = true, l.http(v, DefaultHTTP, ", or off")
+		c.HTTPSet, c.HTTP = true, l.http(v, defaultHTTP, ", or off")
 	}
 	c.Retention, c.RetentionSet = l.retention()
 	if v, ok := l.pick("limits.in_flight_bytes"); ok {
@@ -108,10 +108,10 @@ func Load(in Input) (*Config, error) {
 	return c, nil
 }
 
-// MinLease and MaxLease are the limits of the setting lease.
+// minLease and maxLease are the limits of the setting lease.
 const (
-	MinLease = time.Second
-	MaxLease = 10 * time.Minute
+	minLease = time.Second
+	maxLease = 10 * time.Minute
 )
 
 type loader struct {

@@ -13,7 +13,7 @@ import (
 // What this package takes for the longest time-out of a publish, the relay
 // takes too, and nothing longer; so the operator hears of it with its line.
 func TestLongestTimeoutIsTheRelays(t *testing.T) {
-	for _, lease := range []time.Duration{MinLease, 3 * time.Second, defaults.Lease, MaxLease} {
+	for _, lease := range []time.Duration{minLease, 3 * time.Second, defaults.Lease, maxLease} {
 		for _, more := range []time.Duration{0, time.Millisecond} {
 			_, err := relay.New(relay.Config{
 				Store: memstore.New(memstore.Options{}), Lease: lease,

@@ -138,7 +138,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		set("delete_printed", func(v value) { rt.DeletePrinted = l.bool(v) }),
 		set("concurrency", func(v value) { rt.Concurrency = l.int(v, defaults.Concurrency, 1, 1024) }),
 		set("publish_timeout", func(v value) {
-			rt.PublishTimeout = l.duration(v, lease/2, 10*time.Millisecond, MaxLease)
+			rt.PublishTimeout = l.duration(v, lease/2, 10*time.Millisecond, maxLease)
 		}),
 	})
 	if _, ok := seen["publish_timeout"]; !ok {

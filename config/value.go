@@ -157,7 +157,7 @@ func (r *reader) bytes(v value, fallback, low, high ByteSize) ByteSize {
 	if !r.usable(v, "a size", fallback.String(), "!!str", "!!int", "!!float") {
 		return fallback
 	}
-	n, err := ParseByteSize(v.text)
+	n, err := parseByteSize(v.text)
 	if err != nil {
 		r.unreadable(v, err)
 		return fallback
@@ -206,7 +206,7 @@ func (r *reader) float(v value, fallback, low, high float64) float64 {
 	return n
 }
 
-// unreadable reports an error of ParseDuration or ParseByteSize.
+// unreadable reports an error of ParseDuration or parseByteSize.
 func (r *reader) unreadable(v value, err error) {
 	what, mend := err.Error(), ""
 	if wrong, ok := errors.AsType[*syntax.Error](err); ok {
@@ -237,7 +237,7 @@ func short(d time.Duration) string {
 type ByteSize int64
 
 // String returns the size in the largest binary unit that gives a whole number.
-// ParseByteSize can read the result.
+// parseByteSize can read the result.
 func (b ByteSize) String() string {
 	unit := "B"
 	for _, larger := range []string{"KiB", "MiB", "GiB", "TiB"} {
@@ -251,10 +251,10 @@ func (b ByteSize) String() string {
 // sizeForm is stricter than humanize.ParseBytes, which reads 1,5MiB as 15MiB.
 var sizeForm = regexp.MustCompile(`^[0-9]+(B|[kMGT]B|[KMGT]iB)$`)
 
-// ParseByteSize reads a whole number with a unit. Units are B, kB, MB, GB, TB (powers of
+// parseByteSize reads a whole number with a unit. Units are B, kB, MB, GB, TB (powers of
 // 1000) and KiB, MiB, GiB, TiB (powers of 1024). The error says what is wrong and how to
 // write it.
-func ParseByteSize(s string) (ByteSize, error) {
+func parseByteSize(s string) (ByteSize, error) {
 	n, err := humanize.ParseBytes(s)
 	switch {
 	case s != "" && strings.Trim(s, "0123456789") == "":

@@ -7,11 +7,11 @@ import (
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
 )
 
-// MinRetained and MaxRetained are the limits of the setting wal.max_retained. A server
+// minRetained and maxRetained are the limits of the setting wal.max_retained. A server
 // always keeps at least one segment of the write-ahead log (16 MiB).
 const (
-	MinRetained = ByteSize(16 << 20)
-	MaxRetained = ByteSize(1 << 40)
+	minRetained = ByteSize(16 << 20)
+	maxRetained = ByteSize(1 << 40)
 )
 
 // These are the values of Config.Source.
@@ -61,7 +61,7 @@ func (l *loader) wal(c *Config) {
 		case "wal.publication":
 			c.WAL.Publication = l.publication(v)
 		case "wal.max_retained":
-			c.WAL.MaxRetained = l.bytes(v, DefaultMaxRetained, MinRetained, MaxRetained)
+			c.WAL.MaxRetained = l.bytes(v, defaultMaxRetained, minRetained, maxRetained)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 // What this package takes for the name of a slot the stream takes too, and nothing
 // else, and both keep as much of the log unless somebody says otherwise.
 func TestSlotsAreTheStreams(t *testing.T) {
-	if DefaultMaxRetained != wal.DefaultMaxRetained {
-		t.Errorf("%d bytes are kept here, %d there", DefaultMaxRetained, wal.DefaultMaxRetained)
+	if defaultMaxRetained != wal.DefaultMaxRetained {
+		t.Errorf("%d bytes are kept here, %d there", defaultMaxRetained, wal.DefaultMaxRetained)
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.OneOf(rapid.StringMatching(`[a-z0-9_]{62,65}`), rapid.StringMatching(`[a-z0-9_A-Zé][a-z0-9_A-Zé -]{0,9}\n?`)).Draw(t, "name")

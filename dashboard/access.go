@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// MinToken is the minimum length of a token, in bytes.
-const MinToken = 16
+// minToken is the minimum length of a token, in bytes.
+const minToken = 16
 
 // nameHeader is the header in which a program gives its name for the audit.
 const nameHeader = "Postrider-User"
@@ -32,7 +32,7 @@ type Access struct {
 	Identify func(*http.Request) (user User, ok bool)
 
 	// Token is the secret of operators, and ViewerToken that of viewers. People enter it in a form.
-	// Programs send the header "Authorization: Bearer TOKEN". Each has at least MinToken bytes.
+	// Programs send the header "Authorization: Bearer TOKEN". Each has at least 16 bytes.
 	Token, ViewerToken string
 
 	// UserHeader is the header in which a proxy sends the user's name. It is trusted only in
@@ -58,8 +58,8 @@ func (a *Access) validate() error {
 	case hasLogin && a.NoLogin:
 		errs = append(errs, errors.New("NoLogin would let everybody in despite the login: remove one of the two"))
 	}
-	if a.Token != "" && len(a.Token) < MinToken || a.ViewerToken != "" && len(a.ViewerToken) < MinToken {
-		errs = append(errs, fmt.Errorf("a token needs at least %d bytes", MinToken))
+	if a.Token != "" && len(a.Token) < minToken || a.ViewerToken != "" && len(a.ViewerToken) < minToken {
+		errs = append(errs, fmt.Errorf("a token needs at least %d bytes", minToken))
 	}
 	if a.Token != "" && a.Token == a.ViewerToken {
 		errs = append(errs, errors.New("operators and viewers need different tokens"))

@@ -53,16 +53,18 @@ type Config struct {
 	// route, the payloads, header values and errors of all timers are hidden.
 	HidePayloads []string
 	// MaxAge is how long a message may wait before that is a problem. The default is
-	// admin.DefaultMaxAge, 1 minute.
+	// 1 minute.
 	MaxAge time.Duration
-	// Status limits the cost of the status queries. Here the default of CountUpTo is 10,000.
+	// Status limits the cost of the status queries. Its field CountUpTo is the most messages that one figure
+	// counts, by default 10,000.
 	Status admin.StatusOptions
 	// Connections is the maximum number of concurrent calls to Store. The default is 2.
 	Connections int
 	// Doctor checks the setup. Without it there is no page for that. With HidePayloads, its texts
 	// must not quote the errors of handlers.
 	Doctor func(context.Context) ([]Check, error)
-	// Steps returns the commands that help with a finding. By default only its SQL is shown.
+	// Steps is set by the postrider command, and returns the commands that help with a finding. Without it
+	// only the finding's SQL is shown. Applications do not need it.
 	Steps func(admin.Finding) []string
 	// Explain returns the text that users see for an error of Store. The default is its Error.
 	Explain func(error) string

@@ -11,12 +11,12 @@ package telemetry
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/relay"
 )
@@ -30,47 +30,43 @@ func NewCollector(stats func() relay.Stats) prometheus.Collector { return &colle
 
 type collector struct{ stats func() relay.Stats }
 
-func describe(name, help string, labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc("postrider_"+name, help, labels, nil)
-}
-
 var (
-	received      = describe("received_messages_total", "Messages read from the database.", "route")
-	outcomes      = describe("outcomes_total", "Results of messages by new state: sent, retrying, failed, blocked, scheduled, expired or pending. The rate of sent is the throughput.", "route", "state")
-	givenUp       = describe("given_up_messages_total", "Messages that a handler's give-up function has ended. They also count as sent.", "route")
-	unavailable   = describe("unavailable_results_total", "Publish results that report an unavailable destination. They do not count as attempts.", "route")
-	fenced        = describe("fenced_calls_total", "Stale writes that were rejected because another relay holds the lease.", "route")
-	leasesLost    = describe("leases_lost_total", "Leases that ended with an error.", "route")
-	duplicates    = describe("duplicates_possible_total", "Messages that may be published twice, because their result was not recorded.", "route")
-	inFlight      = describe("in_flight_messages", "Messages in memory: read, but without a recorded result.", "route")
-	inFlightBytes = describe("in_flight_bytes", "Bytes of the messages in flight.", "route")
-	limitMessages = describe("in_flight_limit_messages", "Limit of the route's in-flight messages.", "route")
-	limitBytes    = describe("in_flight_limit_bytes", "Limit of the route's in-flight bytes.", "route")
-	limitPending  = describe("parked_pending_limit_messages", "Limit of the messages that the route postpones for unavailable or slow destinations.", "route")
-	rateWait      = describe("rate_wait_seconds_total", "Total time that publish calls have waited for the route's rate limit.", "route")
-	cleaned       = describe("cleaned_messages_total", "Messages that this relay's retention cleanup deleted, by table: log or parked.", "from")
-	cleanFailures = describe("clean_failures_total", "Failed retention cleanups.")
-	firedTimers   = describe("fired_timers_total", "Timers whose messages this relay has enqueued.")
-	oldest        = describe("in_flight_oldest_age_seconds", "How long the oldest message has been in flight without a result.", "route")
-	shardsHeld    = describe("shards_held", "Shards whose lease this relay holds.", "route")
-	shardsFailing = describe("shards_failing", "Shards on which this relay is stalled by a database error.", "route")
-	quota         = describe("shards_quota", "Shards that this relay should hold.", "route")
-	handedOver    = describe("shards_handed_over_total", "Shards handed over gracefully to other relays.", "route")
-	sourceBroken  = describe("route_source_broken", "1 while the route's adopted or captured table does not produce messages.", "route")
-	yielded       = describe("route_yielded", "1 while this relay cannot send, and leaves its shards to other relays.", "route")
-	paused        = describe("paused", "1 while the route is paused, as last seen by this relay.", "route")
-	breakerOpen   = describe("breaker_open", "1 while the circuit breaker is open because a destination is unavailable.", "route")
-	breakerTime   = describe("breaker_open_seconds", "How long the circuit breaker has been open; 0 if it is closed.", "route")
-	destinations  = describe("destinations", "Destinations to which the route has published recently.", "route")
-	away          = describe("destinations_away", "Unavailable destinations of the route.", "route")
-	awayTime      = describe("destination_away_seconds", "How long the destination has been unavailable; 0 if it is only slow. At most 20 destinations per route.", "route", "destination")
-	awayAlarm     = describe("destination_alarm", "1 if the destination needs an operator: credentials, a permission or a queue is missing.", "route", "destination")
-	awayParked    = describe("destination_parked_messages", "Messages that this relay has postponed because the destination is unavailable or slow.", "route", "destination")
-	readStopped   = describe("reading_stopped_seconds", "How long backpressure has stopped reading, because too many messages wait for unavailable destinations.", "route")
-	alarm         = describe("alarm", "1 if delivery needs an operator: credentials, a permission or a queue is missing.", "route")
-	lastError     = describe("last_error_timestamp_seconds", "Unix time of the last error; absent if there was none.", "route")
-	storeFailures = describe("store_failures_total", "Failed database requests for a lease.")
-	relays        = describe("relays", "Running relays, including this one; absent if unknown.")
+	received      = metrics.Describe("received_messages_total", "Messages read from the database.", "route")
+	outcomes      = metrics.Describe("outcomes_total", "Results of messages by new state: sent, retrying, failed, blocked, scheduled, expired or pending. The rate of sent is the throughput.", "route", "state")
+	givenUp       = metrics.Describe("given_up_messages_total", "Messages that a handler's give-up function has ended. They also count as sent.", "route")
+	unavailable   = metrics.Describe("unavailable_results_total", "Publish results that report an unavailable destination. They do not count as attempts.", "route")
+	fenced        = metrics.Describe("fenced_calls_total", "Stale writes that were rejected because another relay holds the lease.", "route")
+	leasesLost    = metrics.Describe("leases_lost_total", "Leases that ended with an error.", "route")
+	duplicates    = metrics.Describe("duplicates_possible_total", "Messages that may be published twice, because their result was not recorded.", "route")
+	inFlight      = metrics.Describe("in_flight_messages", "Messages in memory: read, but without a recorded result.", "route")
+	inFlightBytes = metrics.Describe("in_flight_bytes", "Bytes of the messages in flight.", "route")
+	limitMessages = metrics.Describe("in_flight_limit_messages", "Limit of the route's in-flight messages.", "route")
+	limitBytes    = metrics.Describe("in_flight_limit_bytes", "Limit of the route's in-flight bytes.", "route")
+	limitPending  = metrics.Describe("parked_pending_limit_messages", "Limit of the messages that the route postpones for unavailable or slow destinations.", "route")
+	rateWait      = metrics.Describe("rate_wait_seconds_total", "Total time that publish calls have waited for the route's rate limit.", "route")
+	cleaned       = metrics.Describe("cleaned_messages_total", "Messages that this relay's retention cleanup deleted, by table: log or parked.", "from")
+	cleanFailures = metrics.Describe("clean_failures_total", "Failed retention cleanups.")
+	firedTimers   = metrics.Describe("fired_timers_total", "Timers whose messages this relay has enqueued.")
+	oldest        = metrics.Describe("in_flight_oldest_age_seconds", "How long the oldest message has been in flight without a result.", "route")
+	shardsHeld    = metrics.Describe("shards_held", "Shards whose lease this relay holds.", "route")
+	shardsFailing = metrics.Describe("shards_failing", "Shards on which this relay is stalled by a database error.", "route")
+	quota         = metrics.Describe("shards_quota", "Shards that this relay should hold.", "route")
+	handedOver    = metrics.Describe("shards_handed_over_total", "Shards handed over gracefully to other relays.", "route")
+	sourceBroken  = metrics.Describe("route_source_broken", "1 while the route's adopted or captured table does not produce messages.", "route")
+	yielded       = metrics.Describe("route_yielded", "1 while this relay cannot send, and leaves its shards to other relays.", "route")
+	paused        = metrics.Describe("paused", "1 while the route is paused, as last seen by this relay.", "route")
+	breakerOpen   = metrics.Describe("breaker_open", "1 while the circuit breaker is open because a destination is unavailable.", "route")
+	breakerTime   = metrics.Describe("breaker_open_seconds", "How long the circuit breaker has been open; 0 if it is closed.", "route")
+	destinations  = metrics.Describe("destinations", "Destinations to which the route has published recently.", "route")
+	away          = metrics.Describe("destinations_away", "Unavailable destinations of the route.", "route")
+	awayTime      = metrics.Describe("destination_away_seconds", "How long the destination has been unavailable; 0 if it is only slow. At most 20 destinations per route.", "route", "destination")
+	awayAlarm     = metrics.Describe("destination_alarm", "1 if the destination needs an operator: credentials, a permission or a queue is missing.", "route", "destination")
+	awayParked    = metrics.Describe("destination_parked_messages", "Messages that this relay has postponed because the destination is unavailable or slow.", "route", "destination")
+	readStopped   = metrics.Describe("reading_stopped_seconds", "How long backpressure has stopped reading, because too many messages wait for unavailable destinations.", "route")
+	alarm         = metrics.Describe("alarm", "1 if delivery needs an operator: credentials, a permission or a queue is missing.", "route")
+	lastError     = metrics.Describe("last_error_timestamp_seconds", "Unix time of the last error; absent if there was none.", "route")
+	storeFailures = metrics.Describe("store_failures_total", "Failed database requests for a lease.")
+	relays        = metrics.Describe("relays", "Running relays, including this one; absent if unknown.")
 )
 
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
@@ -98,12 +94,12 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 
 func collectRoute(ch chan<- prometheus.Metric, r *relay.RouteStats, now time.Time) {
 	counter := func(d *prometheus.Desc, value uint64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(value), valid(append([]string{r.Name}, labels...))...)
+		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(value), metrics.Valid(append([]string{r.Name}, labels...))...)
 	}
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, valid(append([]string{r.Name}, labels...))...)
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, metrics.Valid(append([]string{r.Name}, labels...))...)
 	}
-	ch <- prometheus.MustNewConstMetric(rateWait, prometheus.CounterValue, r.RateWait.Seconds(), valid([]string{r.Name})...)
+	ch <- prometheus.MustNewConstMetric(rateWait, prometheus.CounterValue, r.RateWait.Seconds(), metrics.Valid([]string{r.Name})...)
 	gauge(limitMessages, float64(r.Limits.InFlightMessages))
 	gauge(limitBytes, float64(r.Limits.InFlightBytes))
 	gauge(limitPending, float64(r.Limits.ParkedPending))
@@ -122,16 +118,16 @@ func collectRoute(ch chan<- prometheus.Metric, r *relay.RouteStats, now time.Tim
 	counter(duplicates, r.DuplicatesPossible)
 	gauge(inFlight, float64(r.InFlight))
 	gauge(inFlightBytes, float64(r.InFlightBytes))
-	gauge(oldest, age(r.OldestInFlight, now))
+	gauge(oldest, metrics.Age(r.OldestInFlight, now))
 	gauge(shardsHeld, float64(r.ShardsHeld))
 	gauge(quota, float64(r.Quota))
 	counter(handedOver, r.HandedOver)
-	gauge(sourceBroken, truth(r.SourceBroken))
-	gauge(yielded, truth(r.Yielded))
-	gauge(paused, truth(r.Paused))
+	gauge(sourceBroken, metrics.Truth(r.SourceBroken))
+	gauge(yielded, metrics.Truth(r.Yielded))
+	gauge(paused, metrics.Truth(r.Paused))
 	gauge(shardsFailing, float64(len(r.ShardsFailing)))
-	gauge(breakerOpen, truth(r.BreakerOpen))
-	gauge(breakerTime, age(r.BreakerSince, now))
+	gauge(breakerOpen, metrics.Truth(r.BreakerOpen))
+	gauge(breakerTime, metrics.Age(r.BreakerSince, now))
 	gauge(destinations, float64(r.DestinationsKnown))
 	gauge(away, float64(r.DestinationsAway))
 	seen := make(map[string]bool, len(r.Destinations))
@@ -140,37 +136,15 @@ func collectRoute(ch chan<- prometheus.Metric, r *relay.RouteStats, now time.Tim
 			continue
 		}
 		seen[d.Name] = true
-		gauge(awayTime, age(d.Since, now), d.Name)
-		gauge(awayAlarm, truth(d.Alarm), d.Name)
+		gauge(awayTime, metrics.Age(d.Since, now), d.Name)
+		gauge(awayAlarm, metrics.Truth(d.Alarm), d.Name)
 		gauge(awayParked, float64(d.Parked), d.Name)
 	}
-	gauge(readStopped, age(r.ReadingStopped, now))
-	gauge(alarm, truth(r.Alarm))
+	gauge(readStopped, metrics.Age(r.ReadingStopped, now))
+	gauge(alarm, metrics.Truth(r.Alarm))
 	if !r.LastErrorAt.IsZero() {
 		gauge(lastError, float64(r.LastErrorAt.UnixNano())/1e9)
 	}
-}
-
-// valid makes the values of labels valid UTF-8, because Prometheus refuses anything else.
-func valid(labels []string) []string {
-	for i, l := range labels {
-		labels[i] = strings.ToValidUTF8(l, "\uFFFD")
-	}
-	return labels
-}
-
-func age(since, now time.Time) float64 {
-	if since.IsZero() {
-		return 0
-	}
-	return max(now.Sub(since), 0).Seconds()
-}
-
-func truth(b bool) float64 {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // NewWorkerCollector returns the metrics of a *postrider.Worker: those of NewCollector and of

@@ -12,12 +12,13 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // StoreConfig configures a collector of metrics that are read from the database.
 type StoreConfig struct {
-	// Status queries the store, like (*admin.Admin).Status. Required.
+	// Status queries the store. Pass the method Status of a store's Admin, or of a postrider.Worker. Required.
 	Status func(ctx context.Context, o admin.StatusOptions) (admin.Status, error)
 	// MaxAge is how long the collector reuses an answer, or an error, before it asks again.
 	// After a slow answer it waits at least ten times as long as the answer took. The
@@ -25,7 +26,7 @@ type StoreConfig struct {
 	MaxAge time.Duration
 	// Timeout is the maximum duration of one request to the store. The default is 2 s.
 	Timeout time.Duration
-	// CountUpTo is admin.StatusOptions.CountUpTo. The default is 10,000.
+	// CountUpTo is the most messages that one figure counts. The default is 10,000.
 	CountUpTo int
 }
 
@@ -63,22 +64,22 @@ type storeCollector struct {
 }
 
 var (
-	oldestPending   = describe("oldest_pending_age_seconds", "Age of the oldest pending message; 0 if there is none. It ignores retrying and blocked messages.", "route")
-	pendingMessages = describe("pending_messages", "Estimated number of pending messages: the backlog without retrying, blocked and scheduled messages.", "route")
-	backlogMessages = describe("backlog_messages", "Backlog: estimated number of unsent messages that are pending, retrying, blocked, or scheduled and due. The count per shard is capped.", "route")
-	parkedMessages  = describe("parked_messages", "Unsent messages by state: retrying, blocked, scheduled, failed, expired or discarded. The count per shard is capped.", "route", "state")
-	heldMessages    = describe("held_messages", "Messages that wait behind a failed message of their key until an operator acts. The count per shard is capped.", "route")
-	oldestParked    = describe("oldest_parked_age_seconds", "Time since the oldest message in the state was enqueued; absent if there is none.", "route", "state")
-	routePaused     = describe("route_paused", "1 if an operator paused the route.", "route")
-	routeOrphaned   = describe("route_orphaned", "1 if no relay serves the route.", "route")
-	trouble         = describe("trouble_seconds", "Duration of ongoing errors by class: unavailable, retryable or permanent (destination), or store (database); absent without errors.", "route", "class")
-	unrouted        = describe("unrouted_messages", "Stored messages that no route has sent or will send.")
-	storedBytes     = describe("stored_bytes", "Disk usage of all messages, including sent ones; absent if the database does not report it.")
-	oldestStored    = describe("oldest_stored_age_seconds", "Age of the oldest stored message; 0 if there is none.")
-	waitingTimers   = describe("waiting_timers", "Timers that have not fired, up to 100,000; absent if the role may not read them.")
-	overdueTimer    = describe("overdue_timer_age_seconds", "How long ago the oldest timer should have fired; 0 unless that is more than a minute. It ignores broken timers.")
-	unknownFigures  = describe("unknown_figures", "Database queries for these metrics that timed out. The affected metrics are absent or too low.")
-	storeUp         = describe("store_up", "1 if the last status query to the database succeeded.")
+	oldestPending   = metrics.Describe("oldest_pending_age_seconds", "Age of the oldest pending message; 0 if there is none. It ignores retrying and blocked messages.", "route")
+	pendingMessages = metrics.Describe("pending_messages", "Estimated number of pending messages: the backlog without retrying, blocked and scheduled messages.", "route")
+	backlogMessages = metrics.Describe("backlog_messages", "Backlog: estimated number of unsent messages that are pending, retrying, blocked, or scheduled and due. The count per shard is capped.", "route")
+	parkedMessages  = metrics.Describe("parked_messages", "Unsent messages by state: retrying, blocked, scheduled, failed, expired or discarded. The count per shard is capped.", "route", "state")
+	heldMessages    = metrics.Describe("held_messages", "Messages that wait behind a failed message of their key until an operator acts. The count per shard is capped.", "route")
+	oldestParked    = metrics.Describe("oldest_parked_age_seconds", "Time since the oldest message in the state was enqueued; absent if there is none.", "route", "state")
+	routePaused     = metrics.Describe("route_paused", "1 if an operator paused the route.", "route")
+	routeOrphaned   = metrics.Describe("route_orphaned", "1 if no relay serves the route.", "route")
+	trouble         = metrics.Describe("trouble_seconds", "Duration of ongoing errors by class: unavailable, retryable or permanent (destination), or store (database); absent without errors.", "route", "class")
+	unrouted        = metrics.Describe("unrouted_messages", "Stored messages that no route has sent or will send.")
+	storedBytes     = metrics.Describe("stored_bytes", "Disk usage of all messages, including sent ones; absent if the database does not report it.")
+	oldestStored    = metrics.Describe("oldest_stored_age_seconds", "Age of the oldest stored message; 0 if there is none.")
+	waitingTimers   = metrics.Describe("waiting_timers", "Timers that have not fired, up to 100,000; absent if the role may not read them.")
+	overdueTimer    = metrics.Describe("overdue_timer_age_seconds", "How long ago the oldest timer should have fired; 0 unless that is more than a minute. It ignores broken timers.")
+	unknownFigures  = metrics.Describe("unknown_figures", "Database queries for these metrics that timed out. The affected metrics are absent or too low.")
+	storeUp         = metrics.Describe("store_up", "1 if the last status query to the database succeeded.")
 )
 
 func (c *storeCollector) Describe(ch chan<- *prometheus.Desc) {
@@ -132,10 +133,10 @@ func (c *storeCollector) ask() (admin.Status, knownProblems, error) {
 
 func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, valid(labels)...)
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, metrics.Valid(labels)...)
 	}
 	status, known, err := c.ask()
-	gauge(storeUp, truth(err == nil))
+	gauge(storeUp, metrics.Truth(err == nil))
 	for labels, p := range known {
 		gauge(problems, float64(p.count), labels.route, labels.kind, labels.level)
 	}
@@ -170,8 +171,8 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 			gauge(backlogMessages, float64(r.Backlog), r.Name)
 			gauge(heldMessages, float64(r.Held.Messages), r.Name)
 		}
-		gauge(routePaused, truth(r.Paused), r.Name)
-		gauge(routeOrphaned, truth(r.Orphaned && !r.Paused), r.Name)
+		gauge(routePaused, metrics.Truth(r.Paused), r.Name)
+		gauge(routeOrphaned, metrics.Truth(r.Orphaned && !r.Paused), r.Name)
 		for _, state := range []stored.State{
 			stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed, stored.StateExpired, stored.StateDiscarded,
 		} {
@@ -196,7 +197,7 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-var problems = describe("problems", "Problems that postrider status reports, by kind and level (error, late or note). "+
+var problems = metrics.Describe("problems", "Problems that postrider status reports, by kind and level (error, late or note). "+
 	"The route is empty if a problem has none. A series is absent without such a problem, except that of kind unknown.", "route", "kind", "level")
 
 // problemLabels are the labels of postrider_problems. They have no topic or destination, because

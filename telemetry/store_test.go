@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
@@ -159,7 +160,7 @@ type broker struct{ results []outbox.Result }
 func (b broker) Publish(context.Context, []outbox.Message) []outbox.Result { return b.results }
 
 func TestTimings(t *testing.T) {
-	timings := telemetry.NewTimings()
+	timings := metrics.NewTimings()
 	if problems, err := testutil.CollectAndLint(timings); err != nil || len(problems) > 0 {
 		t.Errorf("lint: %v, %v", problems, err)
 	}
@@ -182,7 +183,7 @@ func TestTimings(t *testing.T) {
 }
 
 func TestSettlesAreTimed(t *testing.T) {
-	timings, outer := telemetry.NewTimings(), memstore.New(memstore.Options{Shards: 1})
+	timings, outer := metrics.NewTimings(), memstore.New(memstore.Options{Shards: 1})
 	store := timings.Store(outer)
 	tx := outer.Begin()
 	if err := outbox.NewWriter(outer).Enqueue(t.Context(), tx, outbox.Message{Topic: "t"}); err != nil {

@@ -45,8 +45,8 @@ const (
 	maxQueueBytes = 1 << 20
 )
 
-// DefaultSource is the source of events if the configuration names none.
-const DefaultSource = "postrider"
+// defaultSource is the source of events if the configuration names none.
+const defaultSource = "postrider"
 
 // Encoding selects how a payload is encoded in an event's detail.
 type Encoding = awsmsg.Encoding
@@ -66,7 +66,7 @@ type PublisherConfig struct {
 	// fails permanently. Otherwise a missing bus affects all messages: their errors have the class
 	// outbox.ClassUnavailable, and an alarm is raised.
 	Bus string
-	// Source is the source of the events, such as com.example.shop. The default is DefaultSource.
+	// Source is the source of the events, such as com.example.shop. The default is "postrider".
 	Source string
 	// Encoding is the encoding of payloads. The default is Raw.
 	Encoding Encoding
@@ -94,7 +94,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	if cfg.Client == nil {
 		errs[0] = errors.New("a client is required")
 	}
-	b := &buses{client: cfg.Client, source: cmp.Or(cfg.Source, DefaultSource), logger: cmp.Or(cfg.Logger, slog.Default())}
+	b := &buses{client: cfg.Client, source: cmp.Or(cfg.Source, defaultSource), logger: cmp.Or(cfg.Logger, slog.Default())}
 	if strings.HasPrefix(strings.ToLower(b.source), "aws.") || utf8.RuneCountInString(b.source) > maxSource {
 		errs[1] = fmt.Errorf("source %.300q: EventBridge accepts up to %d characters that do not begin with \"aws.\"", b.source, maxSource)
 	}

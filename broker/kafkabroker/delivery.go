@@ -78,15 +78,15 @@ func (e *entry) End(how consume.Outcome) {
 
 // A dead letter has the headers of the original record and these.
 const (
-	// HeaderError holds the error that made the message a dead letter.
-	HeaderError = "postrider-error"
-	// HeaderSourceTopic, HeaderSourcePartition and HeaderSourceOffset say where the original
+	// headerError holds the error that made the message a dead letter.
+	headerError = "postrider-error"
+	// headerSourceTopic, headerSourcePartition and headerSourceOffset say where the original
 	// record is.
-	HeaderSourceTopic     = "postrider-source-topic"
-	HeaderSourcePartition = "postrider-source-partition"
-	HeaderSourceOffset    = "postrider-source-offset"
-	// HeaderDeliveries is how many times the message was handled.
-	HeaderDeliveries = "postrider-deliveries"
+	headerSourceTopic     = "postrider-source-topic"
+	headerSourcePartition = "postrider-source-partition"
+	headerSourceOffset    = "postrider-source-offset"
+	// headerDeliveries is how many times the message was handled.
+	headerDeliveries = "postrider-deliveries"
 )
 
 // deadLetterTimeout is how long a dead letter may take to be published.
@@ -139,11 +139,11 @@ func (s *session) produce(record *kgo.Record) error {
 func headersOf(e *entry, why error) []kgo.RecordHeader {
 	text := func(name, value string) kgo.RecordHeader { return kgo.RecordHeader{Key: name, Value: []byte(value)} }
 	return []kgo.RecordHeader{
-		text(HeaderError, consume.ErrorText(why)),
-		text(HeaderSourceTopic, e.record.Topic),
-		text(HeaderSourcePartition, decimal(int64(e.record.Partition))),
-		text(HeaderSourceOffset, decimal(e.record.Offset)),
-		text(HeaderDeliveries, decimal(int64(e.deliveries))),
+		text(headerError, consume.ErrorText(why)),
+		text(headerSourceTopic, e.record.Topic),
+		text(headerSourcePartition, decimal(int64(e.record.Partition))),
+		text(headerSourceOffset, decimal(e.record.Offset)),
+		text(headerDeliveries, decimal(int64(e.deliveries))),
 	}
 }
 

@@ -119,12 +119,12 @@ func (e *entry) deadLetter(why error) *nats.Msg {
 	if header == nil {
 		header = nats.Header{}
 	}
-	header.Set(HeaderError, oneLine(consume.ErrorText(why)))
-	header.Set(HeaderSource, s.cfg.Stream)
-	header.Set(HeaderSourceSubject, delivery.Subject())
-	header.Set(HeaderSourceSequence, strconv.FormatUint(e.sequence, 10))
-	header.Set(HeaderGroup, s.cfg.Group)
-	header.Set(HeaderDeliveries, strconv.Itoa(e.deliveries))
+	header.Set(headerError, oneLine(consume.ErrorText(why)))
+	header.Set(headerSource, s.cfg.Stream)
+	header.Set(headerSourceSubject, delivery.Subject())
+	header.Set(headerSourceSequence, strconv.FormatUint(e.sequence, 10))
+	header.Set(headerGroup, s.cfg.Group)
+	header.Set(headerDeliveries, strconv.Itoa(e.deliveries))
 	// If we crash before the acknowledgement, the message is published again. This id lets the
 	// stream drop the duplicate.
 	header.Set(jetstream.MsgIDHeader, fmt.Sprintf("%s/%s/%d/%d", s.cfg.Stream, s.cfg.Group, e.sequence, e.storedAt.UnixNano()))

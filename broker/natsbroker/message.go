@@ -18,23 +18,23 @@ import (
 
 // These headers are added to dead letters.
 const (
-	// HeaderError holds the error that made the message a dead letter.
-	HeaderError = "postrider-error"
-	// HeaderSource is the stream from which the message came. HeaderSourceSubject and
-	// HeaderSourceSequence are its subject and its sequence number there. HeaderGroup is the
+	// headerError holds the error that made the message a dead letter.
+	headerError = "postrider-error"
+	// headerSource is the stream from which the message came. headerSourceSubject and
+	// headerSourceSequence are its subject and its sequence number there. headerGroup is the
 	// group that consumed it.
-	HeaderSource         = "postrider-source"
-	HeaderSourceSubject  = "postrider-source-subject"
-	HeaderSourceSequence = "postrider-source-sequence"
-	HeaderGroup          = "postrider-group"
-	// HeaderDeliveries is how many times the message was handled.
-	HeaderDeliveries = "postrider-deliveries"
+	headerSource         = "postrider-source"
+	headerSourceSubject  = "postrider-source-subject"
+	headerSourceSequence = "postrider-source-sequence"
+	headerGroup          = "postrider-group"
+	// headerDeliveries is how many times the message was handled.
+	headerDeliveries = "postrider-deliveries"
 )
 
 // reservedHeaders are names that a message's headers cannot use. If a message uses one of them,
 // all its headers go into one header.
 var reservedHeaders = map[string]bool{
-	HeaderError: true, HeaderSource: true, HeaderSourceSubject: true, HeaderSourceSequence: true, HeaderGroup: true, HeaderDeliveries: true,
+	headerError: true, headerSource: true, headerSourceSubject: true, headerSourceSequence: true, headerGroup: true, headerDeliveries: true,
 	// If a message without a payload has one of these headers, the client takes it for a status
 	// message of the server.
 	"Status": true, "Description": true,

@@ -72,9 +72,9 @@ func (e *entry) deadLetter(why error) *pubsubpb.PubsubMessage {
 	maps.Copy(attributes, e.received.GetAttributes())
 	maps.DeleteFunc(attributes, func(name, _ string) bool { return isGoogles(name) || isOfDeadLetter(name) })
 	if len(attributes) <= ownAttributes {
-		attributes[AttributeError] = firstValue(consume.ErrorText(why))
-		attributes[AttributeSource] = e.s.subscription
-		attributes[AttributeDeliveries] = strconv.Itoa(e.deliveries)
+		attributes[attributeError] = firstValue(consume.ErrorText(why))
+		attributes[attributeSource] = e.s.subscription
+		attributes[attributeDeliveries] = strconv.Itoa(e.deliveries)
 	}
 	return &pubsubpb.PubsubMessage{Data: e.received.GetData(), Attributes: attributes, OrderingKey: e.received.GetOrderingKey()}
 }

@@ -31,19 +31,19 @@ const (
 
 // A dead letter has these attributes, too.
 const (
-	// AttributeError is the beginning of the text of the last error.
-	AttributeError = "postrider-error"
-	// AttributeSource is the full name of the subscription.
-	AttributeSource = "postrider-source"
-	// AttributeDeliveries is how many times the message was handled.
-	AttributeDeliveries = "postrider-deliveries"
+	// attributeError is the beginning of the text of the last error.
+	attributeError = "postrider-error"
+	// attributeSource is the full name of the subscription.
+	attributeSource = "postrider-source"
+	// attributeDeliveries is how many times the message was handled.
+	attributeDeliveries = "postrider-deliveries"
 )
 
 // ownAttributes leaves room for the attributes of a dead letter.
 const ownAttributes = maxAttributes - 3
 
 func isOfDeadLetter(name string) bool {
-	return name == AttributeError || name == AttributeSource || name == AttributeDeliveries
+	return name == attributeError || name == attributeSource || name == attributeDeliveries
 }
 
 var carrier = wire.Carrier{

@@ -76,9 +76,9 @@ func (e *entry) Bury(why error) error {
 // deadLetter returns the fields of the original entry, and fields that say why it failed.
 func (e *entry) deadLetter(why error) []any {
 	return append(originalFields(e.fields),
-		FieldError, consume.ErrorText(why),
-		FieldSource, e.s.cfg.Stream, FieldSourceID, e.id, FieldGroup, e.s.cfg.Group,
-		FieldDeliveries, strconv.Itoa(e.deliveries),
+		fieldError, consume.ErrorText(why),
+		fieldSource, e.s.cfg.Stream, fieldSourceID, e.id, fieldGroup, e.s.cfg.Group,
+		fieldDeliveries, strconv.Itoa(e.deliveries),
 	)
 }
 

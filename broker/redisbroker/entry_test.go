@@ -29,7 +29,7 @@ func fields(t interface{ Fatalf(string, ...any) }, values []any) map[string]any 
 }
 
 func TestMessagesArriveAsTheyWere(t *testing.T) {
-	text := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{FieldPayload, FieldError, FieldDeliveries, "postrider-id", "traceparent", ""}))
+	text := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{FieldPayload, fieldError, fieldDeliveries, "postrider-id", "traceparent", ""}))
 	rapid.Check(t, func(t *rapid.T) {
 		m := outbox.Message{
 			ID: uuid.New(), Topic: "x" + text.Draw(t, "topic"), Key: text.Draw(t, "key"), Type: text.Draw(t, "type"), ContentType: text.Draw(t, "content type"),
@@ -41,7 +41,7 @@ func TestMessagesArriveAsTheyWere(t *testing.T) {
 		}
 		entry := fields(t, values)
 		// As a dead letter has that is added to the stream again.
-		entry[FieldError], entry[FieldSource], entry[FieldDeliveries] = "alas", "orders", "5"
+		entry[fieldError], entry[fieldSource], entry[fieldDeliveries] = "alas", "orders", "5"
 		got, err := decode("orders", "1-0", entry)
 		if err != nil {
 			t.Fatalf("%v", err)

@@ -11,21 +11,21 @@ import (
 const (
 	// FieldPayload is the payload.
 	FieldPayload = "payload"
-	// FieldError holds the error that made the message a dead letter.
-	FieldError = "postrider-error"
-	// FieldSource is the stream from which a dead letter came, and FieldSourceID its id there.
-	// FieldGroup is the group that consumed it.
-	FieldSource   = "postrider-source"
-	FieldSourceID = "postrider-source-id"
-	FieldGroup    = "postrider-group"
-	// FieldDeliveries is how many times Redis delivered the entry.
-	FieldDeliveries = "postrider-deliveries"
+	// fieldError holds the error that made the message a dead letter.
+	fieldError = "postrider-error"
+	// fieldSource is the stream from which a dead letter came, and fieldSourceID its id there.
+	// fieldGroup is the group that consumed it.
+	fieldSource   = "postrider-source"
+	fieldSourceID = "postrider-source-id"
+	fieldGroup    = "postrider-group"
+	// fieldDeliveries is how many times Redis delivered the entry.
+	fieldDeliveries = "postrider-deliveries"
 )
 
 // reservedFields are field names that a message's headers cannot use. If a message uses one of
 // them, all its headers go into one field.
 var reservedFields = map[string]bool{
-	FieldPayload: true, FieldError: true, FieldSource: true, FieldSourceID: true, FieldGroup: true, FieldDeliveries: true,
+	FieldPayload: true, fieldError: true, fieldSource: true, fieldSourceID: true, fieldGroup: true, fieldDeliveries: true,
 }
 
 // carrier accepts any value, since Redis stores any bytes unchanged.

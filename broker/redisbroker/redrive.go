@@ -79,9 +79,9 @@ func (d *DeadLetters) readPage(ctx context.Context, from, to string, most int) (
 // letter converts an entry to the form that operators see.
 func (d *DeadLetters) letter(e *redis.XMessage) inbox.DeadLetter {
 	text := func(field string) string { s, _ := e.Values[field].(string); return s }
-	l := inbox.DeadLetter{BrokerID: e.ID, Source: text(FieldSource), Reason: text(FieldError)}
-	l.Message, l.Undecodable = decode(l.Source, text(FieldSourceID), e.Values)
-	l.Receives, _ = strconv.Atoi(text(FieldDeliveries))
+	l := inbox.DeadLetter{BrokerID: e.ID, Source: text(fieldSource), Reason: text(fieldError)}
+	l.Message, l.Undecodable = decode(l.Source, text(fieldSourceID), e.Values)
+	l.Receives, _ = strconv.Atoi(text(fieldDeliveries))
 	if ms, _, ok := strings.Cut(e.ID, "-"); ok {
 		if n, err := strconv.ParseInt(ms, 10, 64); err == nil {
 			l.At = time.UnixMilli(n)

@@ -28,10 +28,10 @@ const (
 	DefaultMaxBytes = 256 << 10
 	MaxMessageBytes = 1 << 20
 
-	// MaxBatch is the maximum number of messages in one request. MaxAttributes is the maximum
+	// maxBatch is the maximum number of messages in one request. maxAttributes is the maximum
 	// number of attributes that a message may have to reach a queue with raw message delivery.
-	MaxBatch      = awsmsg.MaxBatch
-	MaxAttributes = awsmsg.MaxAttributes
+	maxBatch      = awsmsg.MaxBatch
+	maxAttributes = awsmsg.MaxAttributes
 )
 
 // Encoding selects how a payload is encoded in the SNS message.

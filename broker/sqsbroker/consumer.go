@@ -105,7 +105,7 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	check.Report(err)
 	cfg.Client = inRegionOf(cfg.Queue, cfg.Client)
 	check.Count("handlers", &cfg.Handlers, 20)
-	check.Count("pollers", &cfg.Pollers, (cfg.Handlers+MaxBatch-1)/MaxBatch)
+	check.Count("pollers", &cfg.Pollers, (cfg.Handlers+maxBatch-1)/maxBatch)
 	check.Period("wait time", &cfg.WaitTime, 20*time.Second, time.Second, 20*time.Second)
 	check.Period("visibility timeout", &cfg.VisibilityTimeout, 30*time.Second, time.Second, maxVisibility)
 	check.Period("retry max", &cfg.RetryMax, min(max(5*time.Minute, cfg.RetryInitial), maxVisibility), time.Second, maxVisibility)

@@ -131,7 +131,7 @@ func (s *session) warnNotExtended(h *heldMessage, err error) {
 		"fix", "if this repeats, look for slow handlers or a frozen process")
 }
 
-func batches(hs []*heldMessage) iter.Seq[[]*heldMessage] { return slices.Chunk(hs, MaxBatch) }
+func batches(hs []*heldMessage) iter.Seq[[]*heldMessage] { return slices.Chunk(hs, maxBatch) }
 
 // delete deletes handled messages. It returns those that must be tried again, and the reason.
 func (s *session) delete(batch []*heldMessage) (left []*heldMessage, err error) {

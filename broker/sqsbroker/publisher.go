@@ -16,17 +16,17 @@ import (
 // These are the limits of SQS.
 const (
 	// MaxMessageBytes is the limit for one message, in bytes. The size includes the body, and the
-	// name, type and value of every attribute. MaxBatchBytes is the limit for all messages of one
+	// name, type and value of every attribute. maxBatchBytes is the limit for all messages of one
 	// request together. Both are 1 MiB since August 2025:
 	// https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/API_SendMessageBatch.html
 	// https://aws.amazon.com/blogs/compute/more-room-to-build-serverless-services-now-support-payloads-up-to-1-mb
 	MaxMessageBytes = 1 << 20
-	MaxBatchBytes   = 1 << 20
+	maxBatchBytes   = 1 << 20
 
-	// MaxBatch is the maximum number of messages in one request. MaxAttributes is the maximum
+	// maxBatch is the maximum number of messages in one request. maxAttributes is the maximum
 	// number of attributes of one message.
-	MaxBatch      = awsmsg.MaxBatch
-	MaxAttributes = awsmsg.MaxAttributes
+	maxBatch      = awsmsg.MaxBatch
+	maxAttributes = awsmsg.MaxAttributes
 )
 
 // Encoding selects how a payload is encoded in the message body.
@@ -52,7 +52,7 @@ type PublisherConfig struct {
 	// Concurrency is the maximum number of requests that one Publish call sends concurrently. The
 	// default is 4.
 	Concurrency int
-	// MaxBytes replaces MaxMessageBytes and MaxBatchBytes for endpoints or regions with lower
+	// MaxBytes replaces the limits of a message and of a request for endpoints or regions with lower
 	// limits. By default those constants apply.
 	MaxBytes int
 	// TenantHeader is the name of a message header, matched case-insensitively. On a standard queue
@@ -82,10 +82,10 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	s.Encoding, errs[2] = awsmsg.CheckEncoding(cfg.Encoding)
 	s.Concurrency, errs[3] = awsmsg.CheckConcurrency(cfg.Concurrency)
 	switch {
-	case cfg.MaxBytes < 0 || cfg.MaxBytes > MaxBatchBytes:
-		errs[4] = fmt.Errorf("at most %d bytes: SQS accepts 1 to %d", cfg.MaxBytes, MaxBatchBytes)
+	case cfg.MaxBytes < 0 || cfg.MaxBytes > maxBatchBytes:
+		errs[4] = fmt.Errorf("at most %d bytes: SQS accepts 1 to %d", cfg.MaxBytes, maxBatchBytes)
 	case cfg.MaxBytes == 0:
-		cfg.MaxBytes = MaxBatchBytes
+		cfg.MaxBytes = maxBatchBytes
 	}
 	s.MessageBytes, s.RequestBytes = cfg.MaxBytes, cfg.MaxBytes
 	if err := errors.Join(errs[:]...); err != nil {

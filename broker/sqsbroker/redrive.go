@@ -117,7 +117,7 @@ func (s *scan) askForSource(ctx context.Context) string {
 func (s *scan) next(ctx context.Context, most int) ([]*types.Message, error) {
 	for empty := 0; empty < emptyAnswers && time.Since(s.lastNew) < 2*s.hidden; {
 		out, err := s.consumer.cfg.Client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
-			QueueUrl: aws.String(s.url), MaxNumberOfMessages: int32(min(most, MaxBatch)), WaitTimeSeconds: seconds(scanWait), VisibilityTimeout: seconds(s.hidden),
+			QueueUrl: aws.String(s.url), MaxNumberOfMessages: int32(min(most, maxBatch)), WaitTimeSeconds: seconds(scanWait), VisibilityTimeout: seconds(s.hidden),
 			MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
 		}, callOptions)
 		if err != nil {
@@ -149,7 +149,7 @@ func (s *scan) next(ctx context.Context, most int) ([]*types.Message, error) {
 func (s *scan) end(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
-	for batch := range slices.Chunk(slices.Collect(maps.Values(s.receipts)), MaxBatch) {
+	for batch := range slices.Chunk(slices.Collect(maps.Values(s.receipts)), maxBatch) {
 		in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: aws.String(s.url)}
 		for i, handle := range batch {
 			in.Entries = append(in.Entries, types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: aws.String(handle)})
@@ -213,7 +213,7 @@ func (d *DeadLetters) Redrive(ctx context.Context, r inbox.Redrive) (done inbox.
 	defer func() { err = errors.Join(err, s.end(ctx)) }()
 	m := mover{scan: s, Mover: moving, queues: newQueues(d.consumer.cfg.Client), stayingGroups: map[string]bool{}}
 	for m.Wants(1) > 0 {
-		fresh, err := s.next(ctx, m.Wants(MaxBatch))
+		fresh, err := s.next(ctx, m.Wants(maxBatch))
 		if err != nil || len(fresh) == 0 {
 			return m.Done, err
 		}

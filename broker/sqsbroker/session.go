@@ -63,7 +63,7 @@ func newSession(ctx context.Context, c *Consumer, log consume.Log, url string, h
 		log:      log,
 		trouble:  log.Receiving(),
 		slots:    make(chan struct{}, c.cfg.Handlers),
-		deletes:  make(chan *heldMessage, MaxBatch*c.cfg.Pollers),
+		deletes:  make(chan *heldMessage, maxBatch*c.cfg.Pollers),
 		held:     heldMessages{all: map[*heldMessage]struct{}{}},
 		blocked:  blockedGroups{groups: map[string]*blockedGroup{}, requests: map[chan struct{}]bool{}},
 		gate:     consume.NewGate(ctx, log),
@@ -77,7 +77,7 @@ func (s *session) run(ctx context.Context) error {
 		consume.Heartbeat(beating, func() time.Duration { return s.cfg.VisibilityTimeout }, func(silent time.Duration) { s.extend(beating, silent) })
 	})
 
-	acks := consume.Acks[*heldMessage]{Tell: s.delete, Most: MaxBatch, Delay: s.cfg.DeleteDelay, StopTimeout: s.cfg.StopTimeout, Log: s.log}
+	acks := consume.Acks[*heldMessage]{Tell: s.delete, Most: maxBatch, Delay: s.cfg.DeleteDelay, StopTimeout: s.cfg.StopTimeout, Log: s.log}
 	var deleters sync.WaitGroup
 	for range s.cfg.Pollers {
 		deleters.Go(func() { acks.Run(ctx, s.deletes) })
@@ -140,7 +140,7 @@ func (s *session) poll(ctx context.Context) {
 	}
 }
 
-// takeSlots waits for a free slot and takes up to MaxBatch of them. After the stop it returns
+// takeSlots waits for a free slot and takes up to maxBatch of them. After the stop it returns
 // 0.
 func (s *session) takeSlots(ctx context.Context) int {
 	select {
@@ -153,7 +153,7 @@ func (s *session) takeSlots(ctx context.Context) int {
 		return 0
 	}
 	n := 1
-	for ; n < MaxBatch; n++ {
+	for ; n < maxBatch; n++ {
 		select {
 		case s.slots <- struct{}{}:
 		default:

@@ -46,7 +46,7 @@ const MaxItems = 100
 const (
 	DefaultTable        = "postrider_inbox"
 	DefaultKeyAttribute = "id"
-	DefaultTTLAttribute = "expires"
+	defaultTTLAttribute = "expires"
 )
 
 // If DynamoDB throttles a transaction, or another transaction uses the same item, InTx
@@ -76,7 +76,7 @@ type Config struct {
 	Keep time.Duration
 	// TTLAttribute is the name of the attribute with the time at which a record expires, in
 	// seconds since 1970. It is written only if Keep is set. The default is
-	// DefaultTTLAttribute.
+	// "expires".
 	TTLAttribute string
 }
 
@@ -102,7 +102,7 @@ func New(c Config) (*Store, error) {
 		c.KeyAttribute = DefaultKeyAttribute
 	}
 	if c.TTLAttribute == "" {
-		c.TTLAttribute = DefaultTTLAttribute
+		c.TTLAttribute = defaultTTLAttribute
 	}
 	if c.TTLAttribute == c.KeyAttribute {
 		errs = append(errs, fmt.Errorf("dynamoinbox: the key and the time to live must not use the same attribute %q", c.KeyAttribute))

@@ -29,7 +29,7 @@ var takes = map[Action]struct{ all, usual []stored.State }{
 	Replay: {[]stored.State{stored.StateSent, Unknown, Skipped, NoRoute}, []stored.State{stored.StateSent}},
 }
 
-// Takes returns the message states that the action applies to. Applications do not need it.
+// Takes returns the message states that the action applies to.
 func (a Action) Takes() []stored.State { return takes[a].all }
 
 // ErrTooWide means that a Request names no messages and has no filter. It would affect

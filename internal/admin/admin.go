@@ -245,7 +245,7 @@ type Layout struct {
 	Renamed map[string]string
 	// Inboxes has, by renamed route, the names under which its handler has recorded messages.
 	Inboxes map[string][]string
-	// Names is for package admin, which fills in Renamed and Inboxes from it. Applications do not need it.
+	// Names is for package admin, which fills in Renamed and Inboxes from it.
 	Names routenames.Names `json:"-"`
 }
 

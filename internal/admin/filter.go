@@ -168,13 +168,12 @@ func (f *Filter) fits(m *Item) bool {
 }
 
 // ParkedOnly reports whether only parked messages can match. In that case a store does not need
-// to read the message tables. Applications do not need it.
+// to read the message tables.
 func (f *Filter) ParkedOnly() bool {
 	return f.Only(parkedStates...)
 }
 
 // Only reports whether the filter names states and all of them are among the given ones.
-// Applications do not need it.
 func (f *Filter) Only(states ...stored.State) bool {
 	return len(f.States) > 0 && !slices.ContainsFunc(f.States, func(s stored.State) bool { return !slices.Contains(states, s) })
 }

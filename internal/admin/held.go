@@ -19,7 +19,7 @@ type Held struct {
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
-// Add adds the counts of one shard, which were limited to upTo. Applications do not need it.
+// Add adds the counts of one shard, which were limited to upTo.
 func (h *Held) Add(keys, messages int64, upTo int) {
 	h.Keys += keys
 	h.Messages += messages

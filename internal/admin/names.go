@@ -24,7 +24,7 @@ const (
 )
 
 // WithCurrentNames returns a Store that takes any name of a route, and returns its current one. New applies it, and
-// applying it twice changes nothing. Applications do not need it.
+// applying it twice changes nothing.
 func WithCurrentNames(store Store) Store { return &namedStore{Store: store} }
 
 // namedStore uses the names of the last Layout or Status. Each operation of Admin on a route begins with one of them.

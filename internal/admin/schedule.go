@@ -24,8 +24,7 @@ type ScheduleStatus struct {
 	reached time.Time
 }
 
-// AddSchedules fills in Schedules. Call it after AddReport, while the routes have their stored names. Applications do
-// not need it.
+// AddSchedules fills in Schedules. Call it after AddReport, while the routes have their stored names.
 //
 // A store never deletes a row. So one that no relay reports counts as removed, unless its route is waiting for a relay.
 func (s *Status) AddSchedules(rows []schedules.Row) {

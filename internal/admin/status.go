@@ -30,7 +30,7 @@ type StatusOptions struct {
 	RoutesOnly bool
 }
 
-// Normal returns the options with all defaults filled in. Applications do not need it.
+// Normal returns the options with all defaults filled in.
 func (o StatusOptions) Normal() StatusOptions {
 	if o.CountUpTo <= 0 {
 		o.CountUpTo = 100_000
@@ -76,7 +76,7 @@ type Status struct {
 	// Found contains further findings of the store. Findings returns them with the others, and one of
 	// KindTimersOverdue as the cause of that problem.
 	Found []Finding `json:"-"`
-	// Names is for package admin, which replaces the routes' stored names. Applications do not need it.
+	// Names is for package admin, which replaces the routes' stored names.
 	Names routenames.Names `json:"-"`
 }
 
@@ -250,7 +250,7 @@ type ShardStatus struct {
 	OnFailure string `json:"on_failure,omitempty"`
 }
 
-// Add adds a shard and its settings to the route. Applications do not need it.
+// Add adds a shard and its settings to the route.
 func (r *RouteStatus) Add(s ShardStatus) {
 	if s.Topics == nil {
 		s.Topics = []string{}

@@ -68,7 +68,7 @@ type Traffic struct {
 	Stalled string `json:"stalled,omitempty"`
 	// Calls is nil unless the route has a handler.
 	Calls *Calls `json:"-"`
-	// Events is nil unless the route has a handler that ignores event types. Applications do not need it.
+	// Events is nil unless the route has a handler that ignores event types.
 	Events *contract.Events `json:"-"`
 	// GivenUp is the number of messages that the handler's give-up function has ended since the relay started. Sent
 	// counts them too. GivenUpAt is the time of the last one, by the database's clock.
@@ -80,7 +80,7 @@ type Traffic struct {
 
 // AddReport adds a relay's report to the routes and relays of the Status. report is a storage.Report as
 // JSON. at is when the store received it, by the database's clock. AddReport ignores a report that it
-// cannot read, because the relay writes the next one within seconds. Applications do not need it.
+// cannot read, because the relay writes the next one within seconds.
 func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 	var r struct {
 		At       time.Time `json:"at"`

@@ -86,8 +86,6 @@ type taker struct {
 // The error is storage.ErrHeld if another owner holds the lease, and wraps ErrNoSchema if the message
 // table is missing. A *storage.ShardError describes either a problem that an operator must repair
 // first, or one that Acquire has just repaired itself. After the repair, the next call succeeds.
-//
-// Applications do not need it.
 func Acquire(ctx context.Context, db DB, schema Schema, claim storage.Claim, earlier *Stood) (*Cursor, error) {
 	t := taker{schema: schema, shard: claim.Shard, owner: claim.Owner, ttl: claim.TTL, start: claim.Start}
 	r := request{claim: claim, earlier: earlier}

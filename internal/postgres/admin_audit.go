@@ -48,7 +48,6 @@ func (a *Admin) audited(ctx context.Context, entry *admin.Entry, fn func(tx pgx.
 }
 
 // MayAct reports whether the role may write audit entries, which every operator action requires.
-// Applications do not need it.
 func (a *Admin) MayAct(ctx context.Context) (may bool, err error) {
 	err = a.db.QueryRow(ctx, `SELECT has_any_column_privilege($1::text, 'INSERT')`, a.schema.Table("audit")).Scan(&may)
 	return may, err

@@ -26,7 +26,7 @@ const (
 
 // Before returns the other routes that have already read messages with these topics, which the new
 // route would read again. It returns nothing if route has already started reading. See
-// storage.Store. Applications do not need it.
+// storage.Store.
 func Before(ctx context.Context, db DB, schema Schema, shards int, route string, topics []string) (all []storage.Predecessor, err error) {
 	var nothing bool
 	if err := db.QueryRow(ctx, schema.SQL(nothingToCountSQL), route).Scan(&nothing); err != nil || nothing {

@@ -70,7 +70,7 @@ const (
 )
 
 // RenewCalls extends the leases that running calls hold on their parked messages, and returns the sequence
-// numbers of those whose calls may continue. It also works after Close. Applications do not need it.
+// numbers of those whose calls may continue. It also works after Close.
 func (c *Cursor) RenewCalls(ctx context.Context, marker string, seqs []int64) (held []int64, err error) {
 	err = c.changeCalls(ctx, marker, seqs, func(queue queueForCalls) {
 		queue(renewCallsSQL, seqs, c.claim.TTL.Microseconds())
@@ -83,13 +83,13 @@ func (c *Cursor) RenewCalls(ctx context.Context, marker string, seqs []int64) (h
 }
 
 // ServerChanged reports whether the pool leads to another server than the one that granted the lease. It also works
-// after Close. Applications do not need it.
+// after Close.
 func (c *Cursor) ServerChanged(ctx context.Context) (changed bool, err error) {
 	err = c.pool.QueryRow(ctx, c.schema.LogSQL(`SELECT {origin} <> $1`, c.claim.Shard), c.Origin).Scan(&changed)
 	return changed, err
 }
 
-// EndCalls records the outcomes of such calls. It also works after Close. Applications do not need it.
+// EndCalls records the outcomes of such calls. It also works after Close.
 func (c *Cursor) EndCalls(ctx context.Context, marker string, outcomes []storage.Outcome) error {
 	var all, sent, ended []int64
 	var refused parkedRows

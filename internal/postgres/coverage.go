@@ -60,7 +60,7 @@ const (
 )
 
 // Coverage gives the relay access to the record of which topics each route has read. The result has
-// an internal type. Applications do not need it.
+// an internal type.
 func Coverage(db DB, schema Schema) coverage.Tables {
 	return coverageTables{coverageReader{db, schema}, db}
 }
@@ -232,7 +232,6 @@ func (w coverageWriter) SaveNames(ctx context.Context, names string) error {
 }
 
 // TopicHistory lets package dashboard hide the payloads of a route's former topics.
-// Applications do not need it.
 func (a *Admin) TopicHistory(ctx context.Context, route string) (history contract.TopicHistory, err error) {
 	err = a.read(ctx, func(tx pgx.Tx) error {
 		history, err = coverage.ReadTopicHistory(ctx, a.schema.coverage(tx), route)

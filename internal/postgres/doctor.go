@@ -16,14 +16,14 @@ import (
 // keep Postrider from working, and changes nothing. Each query runs in its own short transaction,
 // so a missing privilege for one does not affect the others. Doctor works on a standby, through a
 // pooler and with any search_path. It reads only catalogs, statistics and a bounded part of each
-// message table. It is safe for concurrent use. Applications do not need it.
+// message table. It is safe for concurrent use.
 type Doctor struct {
 	db     DB
 	schema Schema
 }
 
 // NewDoctor returns a Doctor for the tables of a schema. The tables need not exist. db is usually a
-// pool. Applications do not need it.
+// pool.
 func NewDoctor(db DB, schema Schema) *Doctor { return &Doctor{db: db, schema: schema} }
 
 // askTimeout is how long a statement of one question may run. The answers take milliseconds,
@@ -53,7 +53,7 @@ func (d *Doctor) ask(ctx context.Context, about string, fn func(ctx context.Cont
 	return nil
 }
 
-// ServerFacts describes a server's version and settings. Applications do not need it.
+// ServerFacts describes a server's version and settings.
 type ServerFacts struct {
 	Version  string // for example 15.14
 	Number   int    // for example 150014
@@ -99,7 +99,7 @@ const serverFactsSQL = `SELECT current_setting('server_version'), current_settin
 		current_setting('autovacuum_freeze_max_age')::bigint, greatest(coalesce(current_setting('vacuum_failsafe_age', true), '1600000000')::bigint, current_setting('autovacuum_freeze_max_age')::bigint * 105 / 100), o.datname::text, age(o.datfrozenxid)::bigint
 	FROM (SELECT datname, datfrozenxid FROM pg_database ORDER BY age(datfrozenxid) DESC LIMIT 1) AS o`
 
-// Server returns the server's version and settings. Applications do not need it.
+// Server returns the server's version and settings.
 func (d *Doctor) Server(ctx context.Context) (f ServerFacts, err error) {
 	err = d.ask(ctx, "read the server's settings", func(ctx context.Context, tx pgx.Tx) error {
 		return tx.QueryRow(ctx, serverFactsSQL).Scan(&f.Version, &f.Number, &f.Database, &f.Standby, &f.Managed, &f.WALLevel, &f.Senders, &f.MaxSenders,
@@ -112,7 +112,7 @@ func (d *Doctor) Server(ctx context.Context) (f ServerFacts, err error) {
 const clockReads = 5
 
 // Clock returns how far the server's clock is ahead of this machine's. within is the margin of
-// error: half of the query's round-trip time. Applications do not need it.
+// error: half of the query's round-trip time.
 func (d *Doctor) Clock(ctx context.Context) (ahead, within time.Duration, err error) {
 	err = d.ask(ctx, "compare the clocks", func(ctx context.Context, tx pgx.Tx) error {
 		for i := range clockReads {
@@ -132,7 +132,7 @@ func (d *Doctor) Clock(ctx context.Context) (ahead, within time.Duration, err er
 	return ahead, within, err
 }
 
-// RoleFacts describes a role's server-wide privileges and settings. Applications do not need it.
+// RoleFacts describes a role's server-wide privileges and settings.
 type RoleFacts struct {
 	// Name is the role that statements run as (current_user). Login is the role that logged in
 	// (session_user). The replication privilege is that of Login.
@@ -166,7 +166,6 @@ const roleFactsSQL = `SELECT current_user::text, session_user::text, r.rolsuper,
 	WHERE r.rolname = session_user`
 
 // Role returns the server-wide privileges and settings of the connection's role.
-// Applications do not need it.
 func (d *Doctor) Role(ctx context.Context) (f RoleFacts, err error) {
 	err = d.ask(ctx, "read the role's attributes", func(ctx context.Context, tx pgx.Tx) error {
 		return tx.QueryRow(ctx, roleFactsSQL).Scan(&f.Name, &f.Login, &f.Superuser, &f.Replication, &f.ReplicationBy, &f.ReadsStatistics, &f.ReadOnly, &f.LosesCommits)
@@ -174,14 +173,14 @@ func (d *Doctor) Role(ctx context.Context) (f RoleFacts, err error) {
 	return f, err
 }
 
-// Identifier returns a name as a quoted SQL identifier. Applications do not need it.
+// Identifier returns a name as a quoted SQL identifier.
 func Identifier(name string) string { return pgx.Identifier{name}.Sanitize() }
 
 // Literal returns text as an SQL string literal that has the same meaning in every session,
-// whatever its settings. Applications do not need it.
+// whatever its settings.
 func Literal(text string) string { return EscapeLiteral(text) }
 
-// OpenTransaction is a transaction that is open on the server. Applications do not need it.
+// OpenTransaction is a transaction that is open on the server.
 type OpenTransaction struct {
 	// Age is how long it has been open. It is -1 if the role lacks the privilege to see that.
 	Age time.Duration
@@ -220,7 +219,7 @@ const openSQL = `SELECT coalesce(extract(epoch FROM clock_timestamp() - a.xact_s
 	LIMIT $1`
 
 // Open returns the open transactions of the whole server, oldest first. Those whose age the role
-// cannot see come last, in descending order of Holds. Applications do not need it.
+// cannot see come last, in descending order of Holds.
 func (d *Doctor) Open(ctx context.Context) (open []OpenTransaction, err error) {
 	err = d.ask(ctx, "read the open transactions", func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, openSQL, maxOpenTransactions)
@@ -259,7 +258,6 @@ const namesakeSQL = `EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolnam
 // Namesake reports whether a login role has the same name as the schema, and a search_path that
 // begins with it. Tables that such a role creates with an unqualified name end up among the
 // outbox's tables. The query needs no privileges, and the schema need not exist.
-// Applications do not need it.
 func (d *Doctor) Namesake(ctx context.Context) (is bool, err error) {
 	err = d.ask(ctx, "look for a role with the schema's name", func(ctx context.Context, tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `SELECT `+strings.ReplaceAll(namesakeSQL, "{name}", "$1::text"), d.schema.Name()).Scan(&is)
@@ -269,13 +267,13 @@ func (d *Doctor) Namesake(ctx context.Context) (is bool, err error) {
 
 // PartNamesake returns the statement that fixes what [Doctor.Namesake] reports: it changes the
 // role's search_path so that its new tables go to the schema public. The role still finds the
-// tables that it already has in s. Applications do not need it.
+// tables that it already has in s.
 func (s Schema) PartNamesake() string {
 	return "ALTER ROLE " + s.Quoted() + " SET search_path = public, " + s.Quoted()
 }
 
 // These constants name the managed PostgreSQL services, which have their own ways to change
-// settings and grant privileges. Applications do not need them.
+// settings and grant privileges.
 const (
 	ManagedRDS      = "rds" // also Aurora
 	ManagedCloudSQL = "cloudsql"
@@ -287,7 +285,7 @@ const managedSQL = `coalesce((SELECT min(m.kind) FROM (VALUES ('rds_superuser', 
 			JOIN pg_catalog.pg_roles AS r ON r.rolname::text = m.role), '')`
 
 // ReadManaged returns the managed service that runs the server: ManagedRDS, ManagedCloudSQL,
-// ManagedAzure, or "" for any other server. Applications do not need it.
+// ManagedAzure, or "" for any other server.
 func ReadManaged(ctx context.Context, db Querier) (kind string, err error) {
 	if err := db.QueryRow(ctx, "SELECT "+managedSQL).Scan(&kind); err != nil {
 		return "", fmt.Errorf("find out which service runs the server: %w", err)
@@ -297,7 +295,6 @@ func ReadManaged(ctx context.Context, db Querier) (kind string, err error) {
 
 // SettingAdvice returns instructions for changing a server setting. managed is the result of
 // [ReadManaged]. restart is true if the change requires a server restart.
-// Applications do not need it.
 func SettingAdvice(managed, name, value string, restart bool) string {
 	where := ""
 	switch managed {
@@ -328,7 +325,7 @@ func SettingAdvice(managed, name, value string, restart bool) string {
 }
 
 // ReplicationAdvice returns the SQL that allows a role to replicate. managed is the result of
-// [ReadManaged]. Applications do not need it.
+// [ReadManaged].
 func ReplicationAdvice(managed, role string) string {
 	if managed == ManagedRDS {
 		return "GRANT rds_replication TO " + Identifier(role)

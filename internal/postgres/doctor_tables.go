@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TableFacts describes one of Postrider's tables. Applications do not need it.
+// TableFacts describes one of Postrider's tables.
 type TableFacts struct {
 	Name string
 	// Bytes is its size on disk, including its indexes.
@@ -31,7 +31,6 @@ const tablesSQL = `SELECT c.relname::text, coalesce(pg_total_relation_size(c.oid
 	WHERE n.nspname = $1::text AND c.relkind = 'r' ORDER BY c.relname`
 
 // Tables returns the tables of the schema, sorted by name. The role needs no privileges on them.
-// Applications do not need it.
 func (d *Doctor) Tables(ctx context.Context) (tables []TableFacts, err error) {
 	err = d.ask(ctx, "read the sizes of the tables", func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, tablesSQL, d.schema.Name())
@@ -47,7 +46,6 @@ func (d *Doctor) Tables(ctx context.Context) (tables []TableFacts, err error) {
 const recentTopicsLimit = 1000
 
 // Topics returns the distinct topics of recent messages, sorted. shards is the number of shards.
-// Applications do not need it.
 func (d *Doctor) Topics(ctx context.Context, shards int) (topics []string, err error) {
 	parts := make([]string, shards)
 	for shard := range parts {
@@ -64,7 +62,6 @@ func (d *Doctor) Topics(ctx context.Context, shards int) (topics []string, err e
 }
 
 // RightsFacts describes the privileges that a role lacks to run a relay.
-// Applications do not need it.
 type RightsFacts struct {
 	// Role is the name of the role.
 	Role string
@@ -118,7 +115,7 @@ type grantedRights struct {
 }
 
 // Rights returns the privileges that the connection's role lacks to run a relay. It skips tables
-// that do not exist. Applications do not need it.
+// that do not exist.
 func (d *Doctor) Rights(ctx context.Context) (f RightsFacts, err error) {
 	var schema, function bool
 	var all []grantedRights

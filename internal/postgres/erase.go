@@ -82,7 +82,7 @@ const (
 // eraseLockWait limits the wait for a lock, because all relays wait behind an erasure.
 const eraseLockWait = 3 * time.Second
 
-// Eraser returns the operations behind `postrider erase`. Applications do not need it.
+// Eraser returns the operations behind `postrider erase`.
 func (a *Admin) Eraser() erasure.Store { return eraser{Admin: a} }
 
 type eraser struct {

@@ -50,7 +50,6 @@ var stateTables = []string{"cursor", "gap", "parked", "member"}
 
 // Sees returns an SQL condition for a statement that reads the shard's message table at READ
 // COMMITTED. It is true if the statement sees every committed row, and the table's OID is log.
-// Applications do not need it.
 func (s Schema) Sees(shard int, log uint32) string {
 	if planted.Is(planted.HiddenIsDead) {
 		return "true"
@@ -61,7 +60,7 @@ func (s Schema) Sees(shard int, log uint32) string {
 // Owns returns an SQL condition that is true if every row of the shard's message table got its
 // sequence number on this server: the table has no subscription and no child table. It is more
 // expensive than Sees, and is needed only by statements that conclude that a missing row will never
-// appear. Applications do not need it.
+// appear.
 func (s Schema) Owns(shard int) string { return s.LogSQL(ownsAllRowsSQL, shard) }
 
 // cleanSQL fills in a statement that deletes messages. {proven} becomes a condition. It is true
@@ -78,7 +77,7 @@ func (s Schema) cleanSQL(statement string, shard int) string {
 func (s Schema) logLiteral(shard int) string { return "'" + quoteLiteral(s.Log(shard)) + "'" }
 
 // Isolation returns the isolation level of statements outside an explicit transaction, in the
-// session that runs the query. Applications do not need it.
+// session that runs the query.
 func Isolation(ctx context.Context, db Querier) (level string, err error) {
 	err = db.QueryRow(ctx, `SELECT current_setting('transaction_isolation')`).Scan(&level)
 	return level, err
@@ -93,7 +92,7 @@ const changedSQL = `SELECT EXISTS (SELECT FROM unnest($3::text[]) AS t (name) WH
 
 // Changed reports whether anything keeps this role from seeing all rows of these message tables, or
 // of the tables that hold the routes' state. logs maps each shard to the OID that its message table
-// had when its lease was acquired. [Inspect] reports what has changed. Applications do not need it.
+// had when its lease was acquired. [Inspect] reports what has changed.
 func Changed(ctx context.Context, db Querier, schema Schema, logs map[int]uint32) (changed bool, err error) {
 	names, ids := make([]string, 0, len(logs)), make([]int64, 0, len(logs))
 	for shard, id := range logs {
@@ -224,7 +223,7 @@ func stoppingError(problems []admin.LogProblem) error {
 }
 
 // ErrStandby means that the server is a standby. A relay cannot write there, and would treat every
-// message that the standby has not replayed yet as rolled back. Applications do not need it.
+// message that the standby has not replayed yet as rolled back.
 var ErrStandby = errors.New("the database is a standby, but Postrider needs the primary")
 
 // serverSQL also returns the first table in which a policy hides rows from the session.
@@ -234,7 +233,6 @@ const serverSQL = `SELECT pg_is_in_recovery(), (SELECT min(relname::text) FROM p
 // CheckServer returns an error if a relay cannot trust what it reads on this server. On a standby
 // the error is ErrStandby. It also fails if a row-level security policy hides rows of any table
 // from this role, because a message that the role cannot see counts as rolled back.
-// Applications do not need it.
 func CheckServer(ctx context.Context, db Querier, schema Schema) error {
 	return schema.scanServer(db.QueryRow(ctx, serverSQL, schema.Quoted()))
 }

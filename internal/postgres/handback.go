@@ -38,7 +38,7 @@ const (
 
 // HandBack records outcomes after the lease was revoked or has failed, unless a later lease was granted. It needs no
 // proof of the history, because it compares the messages' ids. also runs in its transaction, with the outcomes that
-// it records. Applications do not need it.
+// it records.
 func (c *Cursor) HandBack(ctx context.Context, outcomes []storage.Outcome, also func(pgx.Tx, []storage.Outcome) error) error {
 	err := c.locking(ctx, func() error {
 		// A settle that has failed may have left a stalled session with the lock.

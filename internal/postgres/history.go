@@ -36,7 +36,6 @@ var errOtherHistory = errors.New("the database failed over, restarted or lost re
 // DB returns a DB for the reads and writes of this lease. Its statements fail, and change nothing,
 // if the lease is lost or if they reach a server other than the one that granted it. It is safe for
 // concurrent use. Statement arguments must not include pgx query options.
-// Applications do not need it.
 func (c *Cursor) DB() DB { return leaseDB{c} }
 
 // whyLost returns the reason why a statement did not find the lease. The error wraps

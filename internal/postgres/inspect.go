@@ -41,7 +41,6 @@ const minNumbersLeft = 1 << 32
 
 // Inspect looks for manual changes to a shard's message table. Each problem comes with the
 // statement that repairs it. If a problem's Stops is true, relays would miss messages.
-// Applications do not need it.
 func Inspect(ctx context.Context, db Querier, schema Schema, shard int) ([]admin.LogProblem, error) {
 	_, problems, err := inspectTable(ctx, db, schema, shard)
 	if err != nil || problems != nil {
@@ -98,7 +97,7 @@ func (s Schema) messageTable(shard int) storefindings.MessageTable {
 }
 
 // CheckLog returns an error if Inspect finds a problem in the shard's message table that would make
-// relays miss messages. Applications do not need it.
+// relays miss messages.
 func CheckLog(ctx context.Context, db Querier, schema Schema, shard int) error {
 	problems, err := Inspect(ctx, db, schema, shard)
 	if err != nil {

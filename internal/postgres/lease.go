@@ -37,7 +37,6 @@ var sharedClose = &shared{ends: true, sql: `WITH ended AS (UPDATE {s}.cursor SET
 // Cursor is the lease on one shard of one route, with the state that was loaded when it was
 // acquired. Package internal/postgres/poll uses it to read the message table. Only one goroutine at a time may
 // call Settle and Close. To call Deadline concurrently with them, the caller needs its own lock.
-// Applications do not need it.
 type Cursor struct {
 	pool       DB // statements here prove nothing; see the method DB
 	schema     Schema
@@ -79,24 +78,24 @@ type Cursor struct {
 	AnyParked bool
 }
 
-// Token returns the lease's fencing token. Applications do not need it.
+// Token returns the lease's fencing token.
 func (c *Cursor) Token() uuid.UUID { return c.token }
 
 // Deaths returns how many consecutive leases before this one ended in a crash. Survived resets the
-// count. Applications do not need it.
+// count.
 func (c *Cursor) Deaths() int { return c.deaths }
 
-// Survived makes the next Settle reset the crash count to 0. Applications do not need it.
+// Survived makes the next Settle reset the crash count to 0.
 func (c *Cursor) Survived() { c.survived = true }
 
 // Deadline returns when the lease expires unless it is renewed, by this process's clock. It is
-// measured from just before the last renewal was sent. Applications do not need it.
+// measured from just before the last renewal was sent.
 func (c *Cursor) Deadline() time.Time { return c.deadline }
 
 // Close releases the lease with a synchronous commit, also a revoked one. If a later lease was granted, Close does
 // nothing. It writes no position, so it does not verify that the server is the one that granted the
 // lease. It therefore also releases the lease on a promoted standby, where the next relay then need
-// not wait for it to expire. Applications do not need it.
+// not wait for it to expire.
 func (c *Cursor) Close(ctx context.Context) error {
 	found := true
 	err := c.shareOr(ctx, sharedClose, func() error {

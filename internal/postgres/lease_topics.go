@@ -182,7 +182,6 @@ func (c *Cursor) notePassed(topics []string) {
 
 // Passed counts the messages that the route had already read past when this lease changed its
 // topics. It may run concurrently with any other method. See storage.Lease.
-// Applications do not need it.
 func (c *Cursor) Passed(ctx context.Context) (storage.Passed, error) {
 	if c.passed.topics == nil {
 		return storage.Passed{}, nil

@@ -56,8 +56,6 @@ const (
 //
 // The error wraps ErrNewerSchema if a later version has migrated the tables and this version cannot
 // use them. Such a relay must not be on the roster, because it cannot acquire a shard.
-//
-// Applications do not need it.
 func Look(ctx context.Context, db DB, schema Schema, self storage.Member, ttl time.Duration) (storage.Roster, error) {
 	roster, known, fresh, err := readRoster(ctx, db, schema, self, ttl)
 	if err != nil {
@@ -124,7 +122,7 @@ func checkShards(served int, stored []string) error {
 	return outdated.Resharded{From: served, To: shards}
 }
 
-// Leave removes the relay's registration. See storage.Store. Applications do not need it.
+// Leave removes the relay's registration. See storage.Store.
 func Leave(ctx context.Context, db DB, schema Schema, owner string) error {
 	if _, err := db.Exec(ctx, schema.SQL(leaveSQL), owner); err != nil {
 		return fmt.Errorf("deregister this relay: %w", err)
@@ -133,7 +131,7 @@ func Leave(ctx context.Context, db DB, schema Schema, owner string) error {
 }
 
 // Members returns the running relays, sorted by owner. It omits relays that have sent no heartbeat
-// for the duration of a lease. Applications do not need it.
+// for the duration of a lease.
 func Members(ctx context.Context, db Querier, schema Schema) ([]admin.RelayStatus, error) {
 	rows, err := db.Query(ctx, schema.SQL(membersSQL))
 	if err == nil {
@@ -152,7 +150,6 @@ const (
 )
 
 // Report stores a relay's report of its current problems and traffic. See storage.Store.
-// Applications do not need it.
 func Report(ctx context.Context, db DB, schema Schema, owner string, r storage.Report) error {
 	text, err := json.Marshal(r)
 	if err == nil {
@@ -165,7 +162,6 @@ func Report(ctx context.Context, db DB, schema Schema, owner string, r storage.R
 }
 
 // Reports returns the latest report of each running relay as JSON, keyed by owner.
-// Applications do not need it.
 func Reports(ctx context.Context, db DB, schema Schema) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	var owner, report string

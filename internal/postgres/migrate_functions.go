@@ -181,13 +181,13 @@ func (f function) restore(ctx context.Context, tx pgx.Tx, oid uint32) error {
 
 // ChangedFunctions returns the names of the functions that differ from their definition in the
 // schema's version. Migrate restores them if Options.RestoreFunctions is set. For a schema that a
-// later version has migrated, ChangedFunctions returns none. Applications do not need it.
+// later version has migrated, ChangedFunctions returns none.
 func (d *Doctor) ChangedFunctions(ctx context.Context, status Status) (names []string, err error) {
 	return d.functionNames(ctx, status, func(changedFunction) bool { return true })
 }
 
 // DamagedFunctions returns the subset of ChangedFunctions whose question marks a migration tool has
-// rewritten. Migrate always repairs these. Applications do not need it.
+// rewritten. Migrate always repairs these.
 func (d *Doctor) DamagedFunctions(ctx context.Context, status Status) ([]string, error) {
 	return d.functionNames(ctx, status, func(f changedFunction) bool { return f.repair != "" })
 }

@@ -68,7 +68,7 @@ var operateSQL = map[admin.Action]string{
 
 // Operate applies an operator's action in the transaction tx, and returns the sequence numbers of
 // the messages that it changed. It waits for a running [Cursor.Settle] on the shard, and blocks
-// further ones until tx ends, so end tx soon. See admin.Changer. Applications do not need it.
+// further ones until tx ends, so end tx soon. See admin.Changer.
 func (s Schema) Operate(ctx context.Context, tx pgx.Tx, op admin.Operation) (changed []int64, err error) {
 	statement, ok := operateSQL[op.Action]
 	unparked := op.Action == admin.Replay || op.Action == admin.Discard && op.Route == ""
@@ -261,7 +261,7 @@ const (
 var errRevoked = fmt.Errorf("%w: %w", storage.ErrFenced, contract.ErrRevoked)
 
 // RevokedUntil returns when a lease that was revoked, for example by a discard, expires. Package
-// admin uses it to wait for the relays. Applications do not need it.
+// admin uses it to wait for the relays.
 func (a *Admin) RevokedUntil(ctx context.Context, route string, shard int) (time.Time, error) {
 	var end pgtype.Timestamptz
 	err := a.db.QueryRow(ctx, a.schema.SQL(revokedUntilSQL), route, shard).Scan(&end)

@@ -219,7 +219,7 @@ const (
 
 // Recall makes the messages with these sequence numbers due immediately, if they are parked as
 // pending. If another relay has taken over, the error is storage.ErrFenced and nothing is changed.
-// See storage.Lease. Applications do not need it.
+// See storage.Lease.
 func (c *Cursor) Recall(ctx context.Context, seqs []int64) error {
 	var held int
 	err := c.locking(ctx, func() error {
@@ -260,7 +260,7 @@ const healPage = 1000
 // Heal unblocks keys whose blocked messages have nothing left to wait for. Such keys exist only
 // after parked rows were deleted or changed by hand. Heal checks up to 1000 keys that sort after
 // the given one. Pass next to the following call; it is empty after the last key. The error wraps
-// storage.ErrFenced if the lease is lost. Applications do not need it.
+// storage.ErrFenced if the lease is lost.
 func (c *Cursor) Heal(ctx context.Context, after string) (next string, err error) {
 	var keys []string
 	err = c.shareOr(ctx, sharedNoneBlocked, func() (err error) {

@@ -60,7 +60,7 @@ const (
 	nextEndSQL = ` AND due_at < 'infinity' ORDER BY due_at LIMIT 1) AS next ON true`
 )
 
-// DueQuery selects parked messages for Cursor.ReadDue. Applications do not need it.
+// DueQuery selects parked messages for Cursor.ReadDue.
 type DueQuery struct {
 	// Limit is the maximum number of messages.
 	Limit int
@@ -78,7 +78,7 @@ type DueQuery struct {
 }
 
 // DuePage is the result of Cursor.ReadDue. Its times are by the server's clock, and a zero time
-// means none. Applications do not need it.
+// means none.
 type DuePage struct {
 	// Rows are ordered by band, due time and arrival.
 	Rows []storage.Delivery
@@ -97,7 +97,7 @@ type DuePage struct {
 	NextScheduled time.Time
 }
 
-// TakenAt returns when the lease was acquired, by the server's clock. Applications do not need it.
+// TakenAt returns when the lease was acquired, by the server's clock.
 func (c *Cursor) TakenAt() time.Time { return c.takenAt }
 
 // Due returns up to max parked messages that are due, and stops early once they total
@@ -106,8 +106,6 @@ func (c *Cursor) TakenAt() time.Time { return c.takenAt }
 //
 // next is the time until another message becomes due, by the server's clock. It is negative if none
 // is scheduled.
-//
-// Applications do not need it.
 func (c *Cursor) Due(ctx context.Context, max int, timed bool, except []int64) (due []storage.Delivery, next time.Duration, err error) {
 	q := DueQuery{Limit: max, Except: except}
 	for band := range q.Room {
@@ -132,7 +130,6 @@ func (q *DueQuery) rows(singleRun bool) (string, []any) {
 }
 
 // ReadDue is like Due, but distinguishes scheduled messages from the others.
-// Applications do not need it.
 func (c *Cursor) ReadDue(ctx context.Context, q DueQuery) (DuePage, error) {
 	var (
 		batch         pgx.Batch
@@ -267,7 +264,7 @@ const dueSoonSQL = `WITH RECURSIVE earliest AS (
 			WHERE due_at IS NOT NULL AND (route, shard) > (e.route, e.shard) ORDER BY route, shard, due_at LIMIT 1) AS next)
 	SELECT route, shard FROM earliest WHERE due_at <= statement_timestamp() + $1::bigint * interval '1 microsecond'`
 
-// RouteShard names one shard of one route. Applications do not need it.
+// RouteShard names one shard of one route.
 type RouteShard struct {
 	Route string
 	Shard int
@@ -275,7 +272,6 @@ type RouteShard struct {
 
 // DueSoon reports, for each of the given shards, whether parked messages are due, or will be due
 // within the given time. The server's clock decides. One statement reads one row of each shard.
-// Applications do not need it.
 func DueSoon(ctx context.Context, db Querier, schema Schema, of []RouteShard, within time.Duration) ([]bool, error) {
 	rows, err := db.Query(ctx, schema.SQL(dueSoonSQL), within.Microseconds())
 	if err != nil {
@@ -300,7 +296,6 @@ const discardedSQL = `SELECT coalesce(json_object_agg(n, p.error), '{}') FROM un
 
 // Discarded returns which of the given messages are discarded, each with its last error. A relay
 // calls it for parked messages that it has in flight. It is safe for concurrent use.
-// Applications do not need it.
 func (c *Cursor) Discarded(ctx context.Context, seqs []int64) (found map[int64]string, err error) {
 	if err := c.DB().QueryRow(ctx, c.schema.SQL(discardedSQL), c.claim.Route, c.claim.Shard, seqs).Scan(&found); err != nil {
 		return nil, fmt.Errorf("find discarded messages of shard %d of route %s: %w", c.claim.Shard, c.claim.Route, err)

@@ -15,7 +15,7 @@ const keepReceiptsSQL = `INSERT INTO {s}.receipt (shard, slot, route, seq, id, s
 	SET seq = excluded.seq, id = excluded.id, sent_at = excluded.sent_at, destination = excluded.destination, broker_id = excluded.broker_id`
 
 // KeepReceipts stores the destination and the broker's id of sent messages. See
-// storage.Store. Applications do not need it.
+// storage.Store.
 func KeepReceipts(ctx context.Context, db DB, schema Schema, route string, shard int, receipts []storage.Receipt) error {
 	n := len(receipts)
 	seqs, ids, destinations, brokerIDs := make([]int64, n), make([]string, n), make([]string, n), make([]string, n)

@@ -74,13 +74,13 @@ func noneReusedSQL(which string) string {
 var sharedReuseCheck = &shared{sql: noneReusedSQL(namedSQL + ` AND ` + provenSQL)}
 
 // FarNumber is a sequence number too high to be reached by counting, even at a million per second
-// for a hundred thousand years. Any higher number was set by hand. Applications do not need it.
+// for a hundred thousand years. Any higher number was set by hand.
 const FarNumber = math.MaxInt64 / 2
 
 // CheckReuse returns an error if sequence numbers that count as already processed were reissued to
 // messages that no relay has read. This happens after TRUNCATE … RESTART IDENTITY or setval, or
 // when a row is inserted with an explicit number. CheckReuse examines about 1000 rows. The next
-// Acquire repairs the problem, or says how to. Applications do not need it.
+// Acquire repairs the problem, or says how to.
 func (c *Cursor) CheckReuse(ctx context.Context) error {
 	return c.shareOr(ctx, sharedReuseCheck, func() error {
 		problem, err := c.findReused(ctx, c.DB())

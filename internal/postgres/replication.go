@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// SlotFacts describes one replication slot. Applications do not need it.
+// SlotFacts describes one replication slot.
 type SlotFacts struct {
 	Name string
 	// Plugin and Database are the output plugin and the database of a logical slot. Both are empty
@@ -34,21 +34,20 @@ type SlotFacts struct {
 }
 
 // StreamPlugin is the logical decoding plugin that streaming uses. It ships with PostgreSQL.
-// Applications do not need it.
 const StreamPlugin = "pgoutput"
 
 // Streams reports whether a relay that streams from that database could have created the slot: it
-// belongs to the database and uses StreamPlugin. Applications do not need it.
+// belongs to the database and uses StreamPlugin.
 func (s *SlotFacts) Streams(database string) bool {
 	return s.Plugin == StreamPlugin && s.Database == database
 }
 
 // Lasting reports whether Streams is true and the slot is not temporary, so that it outlives its
-// reader. Applications do not need it.
+// reader.
 func (s *SlotFacts) Lasting(database string) bool { return s.Streams(database) && !s.Temporary }
 
 // Lost reports whether the server has removed a part of the write-ahead log that it should have
-// kept for the slot. Applications do not need it.
+// kept for the slot.
 func (s *SlotFacts) Lost() bool { return s.Status == "lost" }
 
 // slotFactsSQL reads some columns by name, because not all versions have them.
@@ -58,7 +57,7 @@ const slotFactsSQL = `SELECT s.slot_name::text, coalesce(s.plugin::text, ''), co
 		coalesce(pg_wal_lsn_diff(s.confirmed_flush_lsn, '0/0'), 0)::bigint, (to_jsonb(s) ->> 'inactive_since')::timestamptz
 	FROM pg_catalog.pg_replication_slots AS s WHERE $1::text = '' OR s.slot_name = $1::text ORDER BY s.slot_name`
 
-// Slots returns all replication slots of the server, sorted by name. Applications do not need it.
+// Slots returns all replication slots of the server, sorted by name.
 func (d *Doctor) Slots(ctx context.Context) (slots []SlotFacts, err error) {
 	err = d.ask(ctx, "read the replication slots", func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, slotFactsSQL, "")
@@ -72,7 +71,6 @@ func (d *Doctor) Slots(ctx context.Context) (slots []SlotFacts, err error) {
 }
 
 // ReadSlot returns the replication slot with that name, or nil if there is none.
-// Applications do not need it.
 func ReadSlot(ctx context.Context, db Querier, name string) (*SlotFacts, error) {
 	rows, err := db.Query(ctx, slotFactsSQL, name)
 	var s SlotFacts
@@ -96,7 +94,6 @@ func scanSlot(row pgx.CollectableRow) (s SlotFacts, err error) {
 }
 
 // PublicationFacts describes the PostgreSQL publication that streaming reads.
-// Applications do not need it.
 type PublicationFacts struct {
 	Exists  bool
 	Inserts bool // it publishes inserts
@@ -116,7 +113,6 @@ type PublicationFacts struct {
 }
 
 // Whole reports whether the publication includes every insert into every message table.
-// Applications do not need it.
 func (f *PublicationFacts) Whole() bool {
 	return f.Exists && f.Inserts && len(f.Lacks)+len(f.Filtered) == 0
 }
@@ -139,7 +135,7 @@ const (
 )
 
 // ReadPublication describes the publication with this name, and whether it publishes every insert
-// into the message tables. shards is the number of shards. Applications do not need it.
+// into the message tables. shards is the number of shards.
 func ReadPublication(ctx context.Context, db Querier, schema Schema, name string, shards int) (PublicationFacts, error) {
 	f, err := readPublication(ctx, db, schema, name, shards)
 	if err != nil {
@@ -207,7 +203,7 @@ func (f *PublicationFacts) mend(schema Schema, name string, shards int) string {
 }
 
 // Publication is like [ReadPublication], but runs in a short transaction like the Doctor's other
-// queries. Applications do not need it.
+// queries.
 func (d *Doctor) Publication(ctx context.Context, name string, shards int) (f PublicationFacts, err error) {
 	err = d.ask(ctx, "read publication "+name, func(ctx context.Context, tx pgx.Tx) error {
 		f, err = readPublication(ctx, tx, d.schema, name, shards)

@@ -52,7 +52,7 @@ const (
 	catchUpRounds = 5
 )
 
-// Resharder returns the operations behind `postrider reshard`. Applications do not need it.
+// Resharder returns the operations behind `postrider reshard`.
 func (a *Admin) Resharder() reshard.Store { return resharder{a} }
 
 type resharder struct{ *Admin }

@@ -113,7 +113,6 @@ const (
 
 // Cleaner deletes messages that no route needs any more. Several Cleaners may work on the same
 // tables, since only one at a time cleans a shard. A single Cleaner is not safe for concurrent use.
-// Applications do not need it.
 type Cleaner struct {
 	db     DB
 	schema Schema
@@ -129,7 +128,6 @@ type cleanedShard struct {
 }
 
 // NewCleaner returns a Cleaner for a store with the given number of shards.
-// Applications do not need it.
 func NewCleaner(db DB, schema Schema, shards int) *Cleaner {
 	c := &Cleaner{db: db, schema: schema, shards: make([]cleanedShard, shards)}
 	for i := range c.shards {
@@ -139,7 +137,7 @@ func NewCleaner(db DB, schema Schema, shards int) *Cleaner {
 }
 
 // Clean deletes messages that are older than the retention: from one page of each shard's message table,
-// and from one page of parked messages. See storage.Store. Applications do not need it.
+// and from one page of parked messages. See storage.Store.
 func (c *Cleaner) Clean(ctx context.Context, keep storage.Retention) (storage.Cleaned, error) {
 	return sweep.Clean(ctx, sweep.Tables{Shards: len(c.shards), CleanLog: c.cleanLog, CleanParked: c.cleanParked}, keep)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // These constants are the indexes of a message table's columns, in the order that a LogDecoder
-// expects. Applications do not need them.
+// expects.
 const (
 	LogSeq = iota
 	LogTopic
@@ -31,22 +31,21 @@ const (
 )
 
 // LogColumns holds the names of a message table's columns, indexed by LogSeq and the constants
-// after it. Applications do not need it.
+// after it.
 var LogColumns = [...]string{"seq", "topic", "id", "key", "type", "content_type", "headers", "payload", "created_at", "not_before", "expires", "xid"}
 
 // LogList is the SELECT list of all columns of a message table except xid.
-// Applications do not need it.
 var LogList = strings.Join(LogColumns[:LogXid], ", ")
 
 // LogDecoder decodes a message table's rows from PostgreSQL's binary format into messages, which is
 // faster than scanning each value. It interns strings that most rows share. It is not safe for
-// concurrent use. Applications do not need it.
+// concurrent use.
 type LogDecoder struct {
 	topics, types, contentTypes interner
 }
 
 // Decode fills in m from the values of a row, and returns the message's sequence number. It copies
-// what it needs, so the caller may reuse values. Applications do not need it.
+// what it needs, so the caller may reuse values.
 func (d *LogDecoder) Decode(values [][]byte, m *outbox.Message) (seq int64, err error) {
 	if seq, err = BinaryNumber(values[LogSeq]); err != nil {
 		return 0, fmt.Errorf("seq: %w", err)
@@ -78,7 +77,7 @@ func (d *LogDecoder) Decode(values [][]byte, m *outbox.Message) (seq int64, err 
 
 // StateAt returns the state of a new message (expired, scheduled or pending) at the time now, by
 // the server's clock. If m.CreatedAt is later than now, StateAt sets it to now. The relay relies on
-// that. Applications do not need it.
+// that.
 func StateAt(now time.Time, m *outbox.Message) stored.State {
 	if m.CreatedAt.After(now) {
 		m.CreatedAt = now
@@ -94,7 +93,7 @@ func StateAt(now time.Time, m *outbox.Message) stored.State {
 }
 
 // BinaryNumber decodes a bigint or an xid8 from PostgreSQL's binary format. A value that is not 8
-// bytes long is an error. Applications do not need it.
+// bytes long is an error.
 func BinaryNumber(value []byte) (int64, error) {
 	if len(value) != 8 {
 		return 0, fmt.Errorf("a number of %d bytes", len(value))
@@ -107,7 +106,7 @@ var y2k = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
 
 // BinaryTime decodes a timestamptz from PostgreSQL's binary format, which is microseconds since
 // 2000. NULL becomes the zero time. The lowest and the highest value mean infinity (PostgreSQL's
-// datatype/timestamp.h), and are an error. Applications do not need it.
+// datatype/timestamp.h), and are an error.
 func BinaryTime(value []byte) (time.Time, error) {
 	if value == nil {
 		return time.Time{}, nil
@@ -123,7 +122,6 @@ func BinaryTime(value []byte) (time.Time, error) {
 }
 
 // SinceY2K returns t in PostgreSQL's binary timestamp format: microseconds since 2000.
-// Applications do not need it.
 func SinceY2K(t time.Time) int64 { return t.UnixMicro() - y2k }
 
 // interner keeps one copy of each text that many messages share.
@@ -151,13 +149,13 @@ func (n *interner) string(text []byte) string {
 	return known
 }
 
-// Nullables holds the scan targets for a message's nullable columns. Applications do not need it.
+// Nullables holds the scan targets for a message's nullable columns.
 type Nullables struct {
 	Headers            *string
 	NotBefore, Expires *time.Time
 }
 
-// Into copies the columns that are not NULL into m. Applications do not need it.
+// Into copies the columns that are not NULL into m.
 func (n *Nullables) Into(m *outbox.Message) {
 	if n.Headers != nil {
 		m.Headers = Headers(*n.Headers)
@@ -171,7 +169,6 @@ func (n *Nullables) Into(m *outbox.Message) {
 }
 
 // Headers parses a message's headers from the text of the column headers.
-// Applications do not need it.
 func Headers(text string) map[string]string {
 	parsed, err := headers.Parse(text)
 	if err != nil {

@@ -30,7 +30,7 @@ const (
 		FROM unnest($1::text[], $2::text[], $3::timestamptz[], $4::uuid[]) AS run (topic, type, run_at, id)`
 )
 
-// Schedules returns the table of schedules. The result has an internal type. Applications do not need it.
+// Schedules returns the table of schedules. The result has an internal type.
 func Schedules(db DB, schema Schema) schedules.Table { return scheduleTable{db, schema} }
 
 type scheduleTable struct {

@@ -46,15 +46,14 @@ func (s Schema) Quoted() string { return pgx.Identifier{s.Name()}.Sanitize() }
 // Table returns the name of a table or function of the schema as an SQL identifier.
 func (s Schema) Table(name string) string { return pgx.Identifier{s.Name(), name}.Sanitize() }
 
-// LogName returns the name of a shard's message table. Applications do not need it.
+// LogName returns the name of a shard's message table.
 func LogName(shard int) string { return fmt.Sprintf("log_%d", shard) }
 
 // Log returns the name of a shard's message table as an SQL identifier.
-// Applications do not need it.
 func (s Schema) Log(shard int) string { return s.Table(LogName(shard)) }
 
 // LogSequence returns the name of the sequence that numbers a shard's messages, as an SQL
-// identifier. Applications do not need it.
+// identifier.
 func (s Schema) LogSequence(shard int) string { return s.Table(LogName(shard) + "_seq") }
 
 // SQL fills in a statement: {s} becomes the schema.
@@ -65,7 +64,7 @@ func (s Schema) SQL(statement string) string {
 // LogSQL expands the placeholders in a statement on one shard's message table. {s} becomes the
 // schema, {log} the table and {seq} its sequence. {logname} and {seqname} become the names of the
 // last two as SQL literals. {shard} becomes the shard's number, and {origin} an expression for
-// Cursor.Origin. Applications do not need it.
+// Cursor.Origin.
 func (s Schema) LogSQL(statement string, shard int) string {
 	// Building a strings.Replacer would cost more than sending the statement.
 	var filled strings.Builder

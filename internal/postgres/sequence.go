@@ -10,7 +10,7 @@ import (
 
 // Tails returns each shard's tail: the highest number that its sequence has issued, or 0 if it has
 // issued none. One statement reads them all. If a sequence number up to the tail is not in the
-// message table, its transaction is still open or was rolled back. Applications do not need it.
+// message table, its transaction is still open or was rolled back.
 func Tails(ctx context.Context, db Querier, schema Schema, shards []int) (map[int]int64, error) {
 	rows, err := db.Query(ctx, tailsSQL(schema, shards))
 	if err != nil {
@@ -34,8 +34,6 @@ func Tails(ctx context.Context, db Querier, schema Schema, shards []int) (map[in
 // as issued and missing, and later as rolled back.
 //
 // Before the first nextval, the function returns NULL and last_value is 1, so the tail is 0.
-//
-// Applications do not need it.
 const TailColumn = `coalesce(pg_sequence_last_value({seqname}::regclass), last_value - 1)`
 
 func tailsSQL(schema Schema, shards []int) string {

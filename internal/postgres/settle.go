@@ -62,7 +62,6 @@ var sharedSettle = &shared{sql: forEachRoute(setProgressSQL) + ` WHERE ctid = AN
 const divisionByZero = "22012"
 
 // Progress is the read position and related state that [Cursor.Settle] saves.
-// Applications do not need it.
 type Progress struct {
 	// Pos is the read position. Every sequence number up to it has an outcome, or is in Unsettled
 	// or in a gap.
@@ -90,7 +89,6 @@ type Progress struct {
 // id of that transaction. It is greater than the id of every transaction that got a sequence number
 // before the call. If another relay has taken over, the error wraps storage.ErrFenced and nothing is
 // written. Settle also writes nothing on a server other than the one that granted the lease.
-// Applications do not need it.
 func (c *Cursor) Settle(ctx context.Context, p Progress, outcomes []storage.Outcome) (xid uint64, err error) {
 	sent := time.Now()
 	changes := parkedChangesOf(outcomes, c.claim.Hold)

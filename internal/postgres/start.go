@@ -104,7 +104,7 @@ const (
 
 // Stood is the last known position of a lease whose cursor row was deleted. The next lease in the
 // same process resumes from it. Starting from the route's Start instead would, with storage.StartNow,
-// skip unsent messages. Applications do not need it.
+// skip unsent messages.
 type Stood struct {
 	pos, started, topicsFrom int64
 	unsettled                numset.Set
@@ -112,7 +112,7 @@ type Stood struct {
 }
 
 // Stood returns the lease's last position if its cursor row is known to have been deleted, and
-// otherwise nil. Call it after Close. Applications do not need it.
+// otherwise nil. Call it after Close.
 func (c *Cursor) Stood() *Stood {
 	if !c.rowDeleted {
 		return nil

@@ -8,11 +8,10 @@ import (
 )
 
 // LSN is a position in PostgreSQL's write-ahead log, in bytes from its start.
-// Applications do not need it.
 type LSN uint64
 
 // Stream reports messages as they commit, in commit order. Package internal/postgres/wal implements it. It is
-// safe for concurrent use. Applications do not need it.
+// safe for concurrent use.
 type Stream interface {
 	// Live reports whether the stream is currently delivering messages. Follow is useful only while
 	// it is.
@@ -28,7 +27,6 @@ type Stream interface {
 }
 
 // MessageSize returns the approximate size of a message in bytes: payload, key and headers.
-// Applications do not need it.
 func MessageSize(m *outbox.Message) int {
 	n := len(m.Payload) + len(m.Key)
 	for name, value := range m.Headers {
@@ -42,8 +40,6 @@ func MessageSize(m *outbox.Message) int {
 //
 // A follower may also have a method Origin() int64, which returns Cursor.Origin. If the
 // shard has a different origin on the stream's server, the stream calls Lost and delivers nothing.
-//
-// Applications do not need it.
 type Follower interface {
 	// Committed delivers the messages of one or more transactions, marked as Streamed. All other
 	// messages of the shard either commit later or were already delivered.

@@ -47,7 +47,6 @@ const (
 const InsufficientPrivilege = "42501"
 
 // TimerFirer returns what the relay uses to fire due timers. The result has an internal type.
-// Applications do not need it.
 func TimerFirer(db DB, schema Schema) timers.Firer { return &firer{db: db, schema: schema} }
 
 type firer struct {

@@ -24,7 +24,7 @@ type Retention struct {
 }
 
 // Of returns how long a parked message is kept in the given final state: failed, expired or
-// discarded. Applications do not need it.
+// discarded.
 func (r Retention) Of(state stored.State) time.Duration {
 	if state == stored.StateFailed {
 		return r.Failed
@@ -32,7 +32,7 @@ func (r Retention) Of(state stored.State) time.Duration {
 	return r.Sent
 }
 
-// Ends returns the final states that have a finite retention. Applications do not need it.
+// Ends returns the final states that have a finite retention.
 func (r Retention) Ends() (states []stored.State) {
 	for _, state := range []stored.State{stored.StateFailed, stored.StateExpired, stored.StateDiscarded} {
 		if r.Of(state) >= 0 {

@@ -20,8 +20,8 @@ import (
 // DefaultShards is the number of shards of a new store if Options.Shards is 0.
 const DefaultShards = 4
 
-// MaxShards is the maximum number of shards. Each shard has a table and a lease for each route.
-const MaxShards = 64
+// maxShards is the maximum number of shards. Each shard has a table and a lease for each route.
+const maxShards = 64
 
 // Migrate creates Postrider's tables in db, or brings them up to date.
 //

@@ -22,13 +22,13 @@ type Options struct {
 }
 
 func (o Options) check() error {
-	if o.Shards < 0 || o.Shards > MaxShards {
-		return fmt.Errorf("sqlitestore: %d shards: choose 1 to %d, or 0 for %d", o.Shards, MaxShards, DefaultShards)
+	if o.Shards < 0 || o.Shards > maxShards {
+		return fmt.Errorf("sqlitestore: %d shards: choose 1 to %d, or 0 for %d", o.Shards, maxShards, DefaultShards)
 	}
 	return nil
 }
 
-// Store is an outbox in one SQLite file. It implements storage.Store, and is safe for concurrent use. Any number
+// Store is an outbox in one SQLite file. It implements relay.Store, and is safe for concurrent use. Any number
 // of processes on one machine may have the same file open.
 type Store struct {
 	*sharedStore

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/telemetry"
 )
@@ -21,10 +22,10 @@ func TestDocumentedMetricsExist(t *testing.T) {
 	}
 	descs := make(chan *prometheus.Desc, 1000)
 	for _, c := range []prometheus.Collector{
-		telemetry.NewCollector(func() relay.Stats { return relay.Stats{} }), telemetry.NewTimings(),
+		telemetry.NewCollector(func() relay.Stats { return relay.Stats{} }), metrics.NewTimings(),
 		telemetry.NewStoreCollector(telemetry.StoreConfig{Status: func(context.Context, admin.StatusOptions) (admin.Status, error) { return admin.Status{}, nil }}),
-		telemetry.NewFleetCollector(func() telemetry.FleetStats { return telemetry.FleetStats{} }),
-		telemetry.NewStreamCollector(telemetry.StreamConfig{Stats: func() telemetry.StreamStats { return telemetry.StreamStats{} }}),
+		metrics.NewFleetCollector(func() metrics.FleetStats { return metrics.FleetStats{} }),
+		metrics.NewStreamCollector(metrics.StreamConfig{Stats: func() metrics.StreamStats { return metrics.StreamStats{} }}),
 	} {
 		c.Describe(descs)
 	}

@@ -92,7 +92,7 @@ func (l *lease) explainMarkError(ctx context.Context, db postgres.DB, err error)
 }
 
 // BrokenSources returns, for each affected route, why an adopted or captured table no longer
-// produces messages. A relay calls it regularly. Applications do not need it.
+// produces messages. A relay calls it regularly.
 func (s *Store) BrokenSources(ctx context.Context) (map[string]string, error) {
 	all, err := adopted.All(ctx, s.cfg.Pool, s.cfg.Schema.Name())
 	if err != nil {

@@ -156,7 +156,7 @@ func (w *watch) allRest() bool {
 }
 
 // AwaitChange blocks while the store's polls show that the roster is as it was at since, and that no timer is due
-// soon. It returns at once if they do not look at that. Applications do not need it.
+// soon. It returns at once if they do not look at that.
 func (s *Store) AwaitChange(ctx context.Context, since time.Time) {
 	w := s.watch.Load()
 	if w == nil {

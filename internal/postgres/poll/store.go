@@ -161,7 +161,6 @@ func New(cfg Config) (*Store, error) {
 }
 
 // Idle reports whether the store is currently polling at its idle rate; see Config.IdleInterval.
-// Applications do not need it.
 func (s *Store) Idle() bool { return s.pace.idle() }
 
 // Shards reads the number of shards from the database. It returns postgres.ErrNoSchema if
@@ -360,7 +359,6 @@ func (s *Store) Report(ctx context.Context, owner string, r storage.Report) erro
 }
 
 // Reports returns the latest report of each running relay as JSON, keyed by owner.
-// Applications do not need it.
 func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
 	return postgres.Reports(ctx, s.cfg.Pool, s.cfg.Schema)
 }

@@ -16,14 +16,13 @@ import (
 )
 
 // DefaultPublication returns the default name of the publication. It is the name of the schema.
-// Applications do not need it.
 func DefaultPublication(schema postgres.Schema) string {
 	return shorten(schema.Name(), schema.Name())
 }
 
 // DefaultSlot returns the default name of the slot. All databases of a server share one set of slot
 // names. So the name contains the name of the database, and that of the schema unless it is
-// postgres.DefaultSchema. Applications do not need it.
+// postgres.DefaultSchema.
 func DefaultSlot(database string, schema postgres.Schema) string {
 	name := "postrider_" + database
 	if schema.Name() != postgres.DefaultSchema {

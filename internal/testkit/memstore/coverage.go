@@ -15,7 +15,7 @@ import (
 )
 
 // Coverage gives the relay access to the record of which topics each route has read. The result has
-// an internal type. Applications do not need it.
+// an internal type.
 func (s *Store) Coverage() coverage.Tables { return coverageTables{s, false} }
 
 // coverageTables implements coverage.Tables, and coverage.Writer while the Store is locked.
@@ -185,7 +185,6 @@ func (t coverageTables) SaveShard(_ context.Context, shard int, stored string) e
 }
 
 // TopicHistory lets package dashboard hide the payloads of a route's former topics.
-// Applications do not need it.
 func (a *Admin) TopicHistory(ctx context.Context, route string) (contract.TopicHistory, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()

@@ -66,7 +66,6 @@ func (s *Store) Report(_ context.Context, owner string, r storage.Report) error 
 }
 
 // Reports returns the latest report of each running relay as JSON, keyed by owner.
-// Applications do not need it.
 func (s *Store) Reports(context.Context) (map[string][]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

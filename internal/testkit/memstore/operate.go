@@ -146,7 +146,7 @@ func (s *Store) discardPending(ctx context.Context, c *cursor, op admin.Operatio
 }
 
 // RevokedUntil returns when a lease that was revoked, for example by a discard, expires. Package
-// admin uses it to wait for the relays. Applications do not need it.
+// admin uses it to wait for the relays.
 func (a *Admin) RevokedUntil(_ context.Context, route string, shard int) (time.Time, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()

@@ -107,7 +107,6 @@ func compareDue(a, b *timer) int {
 }
 
 // Timers returns what the relay uses to fire due timers. The result has an internal type.
-// Applications do not need it.
 func (s *Store) Timers() timers.Firer { return firer{s} }
 
 // firer implements timers.Firer.

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database/pgdb"
 	"github.com/postrider/postrider/telemetry"
@@ -26,12 +27,12 @@ func writeMetrics(t *testing.T, page *markdown) {
 		collector   prometheus.Collector
 	}{
 		{"Relay", "Each relay reports its own work.", telemetry.NewCollector(nil)},
-		{"Latency and attempts", "Each relay measures its own calls.", telemetry.NewTimings()},
+		{"Latency and attempts", "Each relay measures its own calls.", metrics.NewTimings()},
 		{"Outbox", "Read from the database. " + sameEverywhere, telemetry.NewStoreCollector(telemetry.StoreConfig{})},
 		{"Consumers", "Only for routes with [`consumers`](settings.md#consumers). " + sameEverywhere, &consumers.Watch{}},
 		{"Connection pool", "Only on PostgreSQL, and not in a fleet.", (&pgdb.DB{}).Collectors(nil)[0]},
-		{"Streaming", "Only on PostgreSQL, and not with `source: poll`. One relay streams at a time, so aggregate gauges with `max`.", telemetry.NewStreamCollector(telemetry.StreamConfig{})},
-		{"Fleet", "A fleet also adds the label `database` to the metrics of each database.", telemetry.NewFleetCollector(nil)},
+		{"Streaming", "Only on PostgreSQL, and not with `source: poll`. One relay streams at a time, so aggregate gauges with `max`.", metrics.NewStreamCollector(metrics.StreamConfig{})},
+		{"Fleet", "A fleet also adds the label `database` to the metrics of each database.", metrics.NewFleetCollector(nil)},
 	}
 	if n := countCollectors(t); n != len(sections) {
 		t.Errorf("the source has %d collectors, but writeMetrics lists %d", n, len(sections))

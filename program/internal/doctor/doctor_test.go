@@ -17,7 +17,6 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // destinationFunc is a publisher that only answers the doctor.
@@ -125,7 +124,7 @@ func TestChecks(t *testing.T) {
 		"a pooler, and a way past it":      {checkPooler, pooled(Postgres{Pooled: true}, answer[bool]{is: true}, "wal"), levelOK, "bypasses it"},
 		"a slot for every connection":      {checkCapacity, server(func(s *postgres.ServerFacts) { s.Senders = 9 }), levelOK, "9 of 10 replication connections"},
 		"no connection left for a stream":  {checkCapacity, server(func(s *postgres.ServerFacts) { s.Senders = 10 }), levelWarning, "no connection is free"},
-		"a file that is too large to read": {checkIntegrity, &facts{Patient: patient(0, nil), damage: answer[[]string]{err: sqlitestore.ErrCheckTookLong}}, levelOK, "no corruption found in the part"},
+		"a file that is too large to read": {checkIntegrity, &facts{Patient: patient(0, nil), damage: answer[[]string]{err: errCheckTookLong}}, levelOK, "no corruption found in the part"},
 	} {
 		found := c.check(c.facts)
 		if len(found) != 1 || found[0].Level != c.level || !strings.Contains(found[0].Text, c.text) {
@@ -144,7 +143,7 @@ func TestQuestionThatWaitsForALock(t *testing.T) {
 
 // If no question has an answer, no check says that all is well.
 func TestNoAnswerIsNoGoodNews(t *testing.T) {
-	f := &facts{Patient: patient(0, nil), has: pgServer | database | tables | sqlite | relays}
+	f := &facts{Patient: patient(0, nil), has: pgServer | database | tables | sqliteFile | relays}
 	for _, err := range []*error{
 		&f.server.err, &f.role.err, &f.clock.err, &f.rights.err, &f.namesake.err, &f.tables.err, &f.transactions.err, &f.sizes.err,
 		&f.file.err, &f.damage.err, &f.status.err, &f.topics.err, &f.wake.err,

@@ -15,7 +15,6 @@ import (
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/adopt"
-	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // example changes a healthy setup, to show the results that have the name check.
@@ -64,7 +63,7 @@ func sqliteExamples() []example {
 	return []example{
 		{onSQLite, "file", func(f *facts) { f.SQLite, f.has = nil, 0 }},
 		{onSQLite, "journal_mode", func(f *facts) { f.file.is.JournalMode = "delete" }},
-		{onSQLite, "integrity", func(f *facts) { f.damage.err = sqlitestore.ErrCheckTookLong }},
+		{onSQLite, "integrity", func(f *facts) { f.damage.err = errCheckTookLong }},
 		{onSQLite, "integrity", func(f *facts) { f.damage.err = errors.New("database is locked") }},
 		{onSQLite, "integrity", func(f *facts) { f.damage.is = []string{"Tree 12 page 4410: btreeInitPage() returns error code 11"} }},
 	}

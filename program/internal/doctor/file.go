@@ -7,7 +7,6 @@ import (
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/display"
-	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 func checkFile(f *facts) []Finding {
@@ -37,7 +36,7 @@ func checkPrograms(*facts) []Finding {
 func checkIntegrity(f *facts) []Finding {
 	whole := f.sqlite3("'PRAGMA quick_check'")
 	switch damage, err := f.damage.is, f.damage.err; {
-	case errors.Is(err, sqlitestore.ErrCheckTookLong):
+	case errors.Is(err, errCheckTookLong):
 		return fine("no corruption found in the part of the file that could be checked in "+checkLimit.String(), phrase.Paste(whole, "optional: checks the whole file"))
 	case err != nil:
 		return cannotTell(err, phrase.Paste(whole, "runs the same check"))

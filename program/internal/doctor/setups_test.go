@@ -11,7 +11,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/findings"
-	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 const (
@@ -122,7 +121,7 @@ func describeMySQL(f *facts) {
 }
 
 func describeSQLite(f *facts) {
-	f.has |= sqlite
+	f.has |= sqliteFile
 	f.SQLite = new(sql.DB) // checks only look whether there is one
-	f.file.is = sqlitestore.FileFacts{Bytes: 212 * mib, Free: 18 * mib, JournalMode: "wal"}
+	f.file.is = fileFacts{Bytes: 212 * mib, Free: 18 * mib, JournalMode: "wal"}
 }

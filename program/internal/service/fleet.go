@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
@@ -24,7 +25,6 @@ import (
 	"github.com/postrider/postrider/program/internal/fleet"
 	"github.com/postrider/postrider/program/internal/routeguard"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/telemetry"
 )
 
 // reloadEvery is how often a fleet reads its list of databases again.
@@ -63,7 +63,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	})
 	announce(logger, c, listener, "databases", len(c.Fleet.Databases), "home_database", c.Fleet.Home, "name", f.fleet.Name, "schema", c.Schema)
 
-	f.registry.MustRegister(telemetry.NewFleetCollector(f.stats))
+	f.registry.MustRegister(metrics.NewFleetCollector(f.stats))
 	mux := healthAndMetrics(f.registry, f.readiness, logger)
 	mux.HandleFunc("/dashboard/", func(w http.ResponseWriter, _ *http.Request) {
 		respond(w, http.StatusNotFound, "no dashboard: this relay serves several databases", "run postrider dashboard with its settings")

@@ -12,13 +12,13 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/display"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/telemetry"
 )
 
 // servedDatabase is a database that this relay of a fleet should serve.
@@ -186,9 +186,9 @@ func (s *servedDatabase) readiness() (reasons, notes []string) {
 	}
 }
 
-func (f *fleetRelay) stats() telemetry.FleetStats {
+func (f *fleetRelay) stats() metrics.FleetStats {
 	state := f.fleet.State()
-	stats := telemetry.FleetStats{Relays: state.Relays, HomeUp: state.Begun && state.HomeError == nil, Started: map[string]bool{}}
+	stats := metrics.FleetStats{Relays: state.Relays, HomeUp: state.Begun && state.HomeError == nil, Started: map[string]bool{}}
 	stats.Yielded = f.yield.choice.Status().Yielded
 	for _, s := range f.list() {
 		r, _ := s.state()

@@ -18,11 +18,11 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/handler/sideeffect"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/telemetry"
 )
 
 // prefetchFixture is a relay with one handler of concurrency 2, in fake time. The test is its parent.
@@ -30,7 +30,7 @@ type prefetchFixture struct {
 	*testing.T
 	store   *memstore.Store
 	relay   *relay.Relay
-	timings *telemetry.Timings
+	timings *metrics.Timings
 	parent  *parent
 	stop    func()
 	lines   chan output
@@ -48,7 +48,7 @@ func withPrefetch(t *testing.T, test func(f *prefetchFixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		in, out := io.Pipe()
 		f := &prefetchFixture{
-			T: t, store: memstore.New(memstore.Options{Shards: 1}), timings: telemetry.NewTimings(),
+			T: t, store: memstore.New(memstore.Options{Shards: 1}), timings: metrics.NewTimings(),
 			parent: &parent{sender: newSender(out)}, lines: make(chan output, 1000), handled: map[string]int{},
 		}
 		go f.read(json.NewDecoder(in))

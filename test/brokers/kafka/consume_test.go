@@ -74,11 +74,11 @@ func TestDeadLetters(t *testing.T) {
 		{"no id", "x", "postrider-id: invalid UUID length: 5", "4", "0"},
 	} {
 		d := dead[i]
-		got := []string{header(d, "postrider-id"), string(d.Value), header(d, kafkabroker.HeaderError), header(d, kafkabroker.HeaderSourceOffset), header(d, kafkabroker.HeaderDeliveries)}
+		got := []string{header(d, "postrider-id"), string(d.Value), header(d, "postrider-error"), header(d, "postrider-source-offset"), header(d, "postrider-deliveries")}
 		if fmt.Sprint(got) != fmt.Sprint([]string{want.id, want.value, want.err, want.offset, want.deliveries}) {
 			t.Errorf("dead letter %d is %q, want %q", i, got, want)
 		}
-		if string(d.Key) != "key" || header(d, kafkabroker.HeaderSourceTopic) != topic || header(d, kafkabroker.HeaderSourcePartition) != "0" {
+		if string(d.Key) != "key" || header(d, "postrider-source-topic") != topic || header(d, "postrider-source-partition") != "0" {
 			t.Errorf("dead letter %d: key %q, headers %v", i, d.Key, d.Headers)
 		}
 	}

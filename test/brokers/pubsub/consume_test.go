@@ -72,7 +72,7 @@ func TestDeadLetters(t *testing.T) {
 	r.allHandled()
 	seen.Each(t, msgs, 3)
 	a := r.Messages("mail.dead")[0].Attributes
-	if !strings.HasPrefix(a[pubsubbroker.AttributeError], "neveré") || a[pubsubbroker.AttributeDeliveries] != "3" || a[pubsubbroker.AttributeSource] != "projects/shop/subscriptions/mail" {
+	if !strings.HasPrefix(a["postrider-error"], "neveré") || a["postrider-deliveries"] != "3" || a["postrider-source"] != "projects/shop/subscriptions/mail" {
 		t.Errorf("the dead letter has %.40q", a)
 	}
 	got := brokertest.Drain(t, r.consumer(pubsubbroker.ConsumerConfig{Subscription: "dead"}), func() int { return r.Left("mail.dead") })

@@ -8,9 +8,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/store/pgstore"
-	"github.com/postrider/postrider/telemetry"
 )
 
 // Collectors leaves out the connections in a fleet, where their limit changes.
@@ -20,7 +20,7 @@ func (p *DB) Collectors(logger *slog.Logger) []prometheus.Collector {
 	}
 	all := []prometheus.Collector{connections{p.Pool}, database.StoreCollector(p.status, logger)}
 	if p.stream != nil {
-		all = append(all, telemetry.NewStreamCollector(telemetry.StreamConfig{States: streamStates, Stats: p.figures}))
+		all = append(all, metrics.NewStreamCollector(metrics.StreamConfig{States: streamStates, Stats: p.figures}))
 	}
 	return all
 }

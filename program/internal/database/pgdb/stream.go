@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/program/internal/advice"
-	"github.com/postrider/postrider/telemetry"
 )
 
 // becausePooled is why messages come only by polling although source is auto.
@@ -126,9 +126,9 @@ func settled(ctx context.Context, s *wal.Stream, before wal.Status) wal.Status {
 }
 
 // figures returns the stream's figures for the metrics.
-func (p *DB) figures() telemetry.StreamStats {
+func (p *DB) figures() metrics.StreamStats {
 	st := p.stream.Status()
-	return telemetry.StreamStats{
+	return metrics.StreamStats{
 		State: string(st.State), Streaming: st.State == wal.Streaming, Retained: st.Retained, Limit: int64(p.config.WAL.MaxRetained),
 		Begun: st.Begun, Lost: st.Lost, GivenUp: st.GivenUp,
 	}

@@ -1,4 +1,4 @@
-package telemetry_test
+package metrics_test
 
 import (
 	"strings"
@@ -6,13 +6,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/postrider/postrider/telemetry"
+	"github.com/postrider/postrider/internal/metrics"
 )
 
 func TestStreamCollector(t *testing.T) {
-	stats := telemetry.StreamStats{State: "streaming", Streaming: true, Retained: 4096, Limit: 1 << 20, Begun: 3, Lost: 2, GivenUp: 1}
-	c := telemetry.NewStreamCollector(telemetry.StreamConfig{
-		States: []string{"standby", "streaming"}, Stats: func() telemetry.StreamStats { return stats },
+	stats := metrics.StreamStats{State: "streaming", Streaming: true, Retained: 4096, Limit: 1 << 20, Begun: 3, Lost: 2, GivenUp: 1}
+	c := metrics.NewStreamCollector(metrics.StreamConfig{
+		States: []string{"standby", "streaming"}, Stats: func() metrics.StreamStats { return stats },
 	})
 	if problems, err := testutil.CollectAndLint(c); err != nil || len(problems) > 0 {
 		t.Errorf("lint: %v, %v", problems, err)
@@ -47,7 +47,7 @@ postrider_wal_lost_total 2
 # TYPE postrider_wal_given_up_total counter
 postrider_wal_given_up_total 1
 `)
-	stats = telemetry.StreamStats{State: "standby", Retained: -1}
+	stats = metrics.StreamStats{State: "standby", Retained: -1}
 	compare(`
 # HELP postrider_wal_streaming 1 while this relay streams messages from the write-ahead log; 0 while it only polls.
 # TYPE postrider_wal_streaming gauge

@@ -1,11 +1,10 @@
-package telemetry
+package metrics
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
 // StreamStats contains the statistics of streaming from PostgreSQL's write-ahead log.
-// Applications do not need it.
 type StreamStats struct {
 	// State is the state of the stream. Streaming means that messages come through it.
 	State     string
@@ -18,7 +17,7 @@ type StreamStats struct {
 	Begun, Lost, GivenUp uint64
 }
 
-// StreamConfig configures [NewStreamCollector]. Applications do not need it.
+// StreamConfig configures [NewStreamCollector].
 type StreamConfig struct {
 	// States lists all possible values of StreamStats.State.
 	States []string
@@ -28,7 +27,7 @@ type StreamConfig struct {
 
 // NewStreamCollector returns a Prometheus collector for a stream of the write-ahead log. Only
 // one relay streams at a time, and all relays see the same slot. So use the maximum over all
-// relays. Applications do not need it.
+// relays.
 //
 // docs/reference/metrics.md lists the metrics.
 func NewStreamCollector(cfg StreamConfig) prometheus.Collector { return &streamCollector{cfg} }
@@ -36,13 +35,13 @@ func NewStreamCollector(cfg StreamConfig) prometheus.Collector { return &streamC
 type streamCollector struct{ cfg StreamConfig }
 
 var (
-	walStreaming = describe("wal_streaming", "1 while this relay streams messages from the write-ahead log; 0 while it only polls.")
-	walState     = describe("wal_state", "1 for the current state of this relay's stream: streaming, behind, standby, waiting or refused (the server or role does not allow streaming, so the relay polls).", "state")
-	walRetained  = describe("wal_retained_bytes", "Bytes of write-ahead log that the replication slot retains; absent without a slot.")
-	walLimit     = describe("wal_retained_limit_bytes", "Bytes of write-ahead log above which the relay drops the slot.")
-	walBegun     = describe("wal_begun_total", "Times that this relay started streaming.")
-	walLost      = describe("wal_lost_total", "Times that this relay fell back from streaming to polling.")
-	walGivenUp   = describe("wal_given_up_total", "Times that this relay dropped the slot because it retained too much write-ahead log.")
+	walStreaming = Describe("wal_streaming", "1 while this relay streams messages from the write-ahead log; 0 while it only polls.")
+	walState     = Describe("wal_state", "1 for the current state of this relay's stream: streaming, behind, standby, waiting or refused (the server or role does not allow streaming, so the relay polls).", "state")
+	walRetained  = Describe("wal_retained_bytes", "Bytes of write-ahead log that the replication slot retains; absent without a slot.")
+	walLimit     = Describe("wal_retained_limit_bytes", "Bytes of write-ahead log above which the relay drops the slot.")
+	walBegun     = Describe("wal_begun_total", "Times that this relay started streaming.")
+	walLost      = Describe("wal_lost_total", "Times that this relay fell back from streaming to polling.")
+	walGivenUp   = Describe("wal_given_up_total", "Times that this relay dropped the slot because it retained too much write-ahead log.")
 )
 
 func (c *streamCollector) Describe(ch chan<- *prometheus.Desc) {
@@ -59,9 +58,9 @@ func (c *streamCollector) Collect(ch chan<- prometheus.Metric) {
 	counter := func(d *prometheus.Desc, value uint64) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(value))
 	}
-	gauge(walStreaming, truth(s.Streaming))
+	gauge(walStreaming, Truth(s.Streaming))
 	for _, state := range c.cfg.States {
-		gauge(walState, truth(state == s.State), state)
+		gauge(walState, Truth(state == s.State), state)
 	}
 	if s.Retained >= 0 {
 		gauge(walRetained, float64(s.Retained))

@@ -1,8 +1,8 @@
-package telemetry
+package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// FleetStats is what one relay knows about its fleet. Applications do not need it.
+// FleetStats is what one relay knows about its fleet.
 type FleetStats struct {
 	// Relays is the number of running relays in the fleet, as last seen.
 	Relays int
@@ -17,8 +17,7 @@ type FleetStats struct {
 }
 
 // NewFleetCollector returns a Prometheus collector for a relay that serves several databases. It
-// calls stats at every scrape. stats must be safe for concurrent use. Applications do not need
-// it.
+// calls stats at every scrape. stats must be safe for concurrent use.
 //
 // docs/reference/metrics.md lists the metrics.
 func NewFleetCollector(stats func() FleetStats) prometheus.Collector { return &fleetCollector{stats} }
@@ -26,10 +25,10 @@ func NewFleetCollector(stats func() FleetStats) prometheus.Collector { return &f
 type fleetCollector struct{ stats func() FleetStats }
 
 var (
-	fleetRelays     = describe("fleet_relays", "Relays in the fleet, as last seen by this relay.")
-	fleetHomeUp     = describe("fleet_home_up", "1 if this relay can read the fleet's membership from the home database.")
-	fleetYielded    = describe("fleet_yielded", "1 while this relay cannot send, and leaves its databases to other relays.")
-	databaseStarted = describe("database_started", "1 once this relay has connected to an assigned database and found the tables.", "database")
+	fleetRelays     = Describe("fleet_relays", "Relays in the fleet, as last seen by this relay.")
+	fleetHomeUp     = Describe("fleet_home_up", "1 if this relay can read the fleet's membership from the home database.")
+	fleetYielded    = Describe("fleet_yielded", "1 while this relay cannot send, and leaves its databases to other relays.")
+	databaseStarted = Describe("database_started", "1 once this relay has connected to an assigned database and found the tables.", "database")
 )
 
 func (c *fleetCollector) Describe(ch chan<- *prometheus.Desc) {
@@ -42,9 +41,9 @@ func (c *fleetCollector) Describe(ch chan<- *prometheus.Desc) {
 func (c *fleetCollector) Collect(ch chan<- prometheus.Metric) {
 	s := c.stats()
 	ch <- prometheus.MustNewConstMetric(fleetRelays, prometheus.GaugeValue, float64(s.Relays))
-	ch <- prometheus.MustNewConstMetric(fleetHomeUp, prometheus.GaugeValue, truth(s.HomeUp))
-	ch <- prometheus.MustNewConstMetric(fleetYielded, prometheus.GaugeValue, truth(s.Yielded))
+	ch <- prometheus.MustNewConstMetric(fleetHomeUp, prometheus.GaugeValue, Truth(s.HomeUp))
+	ch <- prometheus.MustNewConstMetric(fleetYielded, prometheus.GaugeValue, Truth(s.Yielded))
 	for name, started := range s.Started {
-		ch <- prometheus.MustNewConstMetric(databaseStarted, prometheus.GaugeValue, truth(started), valid([]string{name})...)
+		ch <- prometheus.MustNewConstMetric(databaseStarted, prometheus.GaugeValue, Truth(started), Valid([]string{name})...)
 	}
 }
