@@ -17,7 +17,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // An action goes through these states. Only the step from ready to running changes messages, and it
@@ -66,7 +66,7 @@ type action struct {
 	SkippedExpired int64        `json:"skipped_expired,omitempty"`
 
 	routes   []onRoute // the counted messages
-	failedOn map[string][]stored.State
+	failedOn map[string][]outbox.State
 	found    *admin.Found
 	readyAt  time.Time
 	started  bool
@@ -87,7 +87,7 @@ func (a action) Started() bool { return a.started }
 
 // ShouldMatchNone reports whether a message that matches after the action shows a new failure.
 func (a action) ShouldMatchNone() bool {
-	return a.State == done && a.Action == admin.Retry && !slices.Contains(a.Filter.States, stored.StateRetrying)
+	return a.State == done && a.Action == admin.Retry && !slices.Contains(a.Filter.States, outbox.StateRetrying)
 }
 
 // Summary returns the counts in the words of the CLI.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 )
@@ -38,7 +37,7 @@ func withTwoRoutes(t *testing.T, test func(twoRoutes)) {
 			if route == "billing" {
 				got, err := lease.Receive(ctx, 1)
 				f.check(err)
-				f.check(lease.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: stored.StateFailed, Attempts: 1, Error: "rejected"}}))
+				f.check(lease.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: outbox.StateFailed, Attempts: 1, Error: "rejected"}}))
 			}
 			f.check(lease.Close(ctx))
 		}
@@ -76,11 +75,11 @@ func (f twoRoutes) confirm(page string) {
 	synctest.Wait()
 }
 
-func (f twoRoutes) wantStates(want ...stored.State) {
+func (f twoRoutes) wantStates(want ...outbox.State) {
 	f.Helper()
 	detail, err := f.d.admin.ShowPlace(f.Context(), admin.Place{Seq: 1})
 	f.check(err)
-	var got []stored.State
+	var got []outbox.State
 	for _, r := range detail.Routes {
 		got = append(got, r.State)
 	}
@@ -94,7 +93,7 @@ func TestDiscardPageOffersTheRouteOfTheFailure(t *testing.T) {
 		page := f.prepare("/actions?message=0/1 action=discard")
 		shows(f.T, f.d, "GET "+page, "Route mail would still send 1 message that has failed on another route.", "By route: 1 on billing, 1 on mail")
 		f.confirm(f.follow(page, "Discard only on route billing"))
-		f.wantStates(stored.StateDiscarded, stored.StatePending)
+		f.wantStates(outbox.StateDiscarded, outbox.StatePending)
 		shows(f.T, f.d, "GET /audit", "1 on billing")
 	})
 }
@@ -102,7 +101,7 @@ func TestDiscardPageOffersTheRouteOfTheFailure(t *testing.T) {
 func TestDiscardPageCanDiscardOnAllRoutes(t *testing.T) {
 	withTwoRoutes(t, func(f twoRoutes) {
 		f.confirm(f.prepare("/actions?message=0/1 action=discard"))
-		f.wantStates(stored.StateDiscarded, stored.StateDiscarded)
+		f.wantStates(outbox.StateDiscarded, outbox.StateDiscarded)
 	})
 }
 
@@ -119,9 +118,9 @@ func TestAPINeedsForceToDiscardWhereAMessageHasNotFailed(t *testing.T) {
 		if code, body := discard(""); code != http.StatusConflict || !strings.Contains(body, "filter.route") {
 			f.Errorf("status %d: %s", code, body)
 		}
-		f.wantStates(stored.StateFailed, stored.StatePending)
+		f.wantStates(outbox.StateFailed, outbox.StatePending)
 		discard(`,"force":true`)
-		f.wantStates(stored.StateDiscarded, stored.StateDiscarded)
+		f.wantStates(outbox.StateDiscarded, outbox.StateDiscarded)
 		shows(f.T, f.d, "GET /api/v1/actions", `"routes":{"billing":1,"mail":1}`, `"failed_elsewhere":{"mail":1}`)
 		shows(f.T, f.d, "GET /api/v1/audit", `"routes":{"billing":1,"mail":1}`)
 	})
@@ -132,7 +131,7 @@ func TestActionPageSaysWhatDoesMatch(t *testing.T) {
 		page := f.prepare("/actions?key=k&state=scheduled&route=mail action=discard")
 		shows(f.T, f.d, "GET "+page, "There is nothing to discard", "1 failed on route billing")
 		f.confirm(f.follow(page, "Discard 1 pending on route mail"))
-		f.wantStates(stored.StateFailed, stored.StateDiscarded)
+		f.wantStates(outbox.StateFailed, outbox.StateDiscarded)
 	})
 }
 

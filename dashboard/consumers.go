@@ -88,13 +88,13 @@ const mostAskedRows = 5
 
 // RowHandlings is like Handlings, for a sent message in a short list.
 func (v *view) RowHandlings(m admin.Item, rows int) []handling {
-	if rows > mostAskedRows || m.State != stored.StateSent {
+	if rows > mostAskedRows || m.State != outbox.StateSent {
 		return nil
 	}
 	return v.handlings(m.Route, m.State, m.Place, &outbox.Message{ID: m.ID, Topic: m.Topic, Type: m.Type, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires})
 }
 
-func (v *view) handlings(route string, state stored.State, at admin.Place, about *outbox.Message) (all []handling) {
+func (v *view) handlings(route string, state outbox.State, at admin.Place, about *outbox.Message) (all []handling) {
 	consumers := v.d.config.Consumers
 	if consumers == nil {
 		return nil
@@ -104,10 +104,10 @@ func (v *view) handlings(route string, state stored.State, at admin.Place, about
 		f := read(v, "handling", key, func(ctx context.Context, _ url.Values) (overview.Handling, error) {
 			return consumers.Handling(ctx, route, name, about), nil
 		})
-		if f.OK && state == stored.StateSent {
+		if f.OK && state == outbox.StateSent {
 			f.Value = v.handlerOf(route).Excuse(f.Value, about)
 		}
-		h := handling{Consumer: name, State: f.Value.State, Text: "querying the inbox of " + name + "…", Lacking: state == stored.StateSent && f.Value.State == overview.NotHandled}
+		h := handling{Consumer: name, State: f.Value.State, Text: "querying the inbox of " + name + "…", Lacking: state == outbox.StateSent && f.Value.State == overview.NotHandled}
 		if h.State == overview.NotHandled && !h.Lacking && state != admin.Unknown && state != admin.Skipped && state != admin.NoRoute {
 			h.Text = "not handled by " + name + ": the route has not delivered it"
 		} else if f.OK {

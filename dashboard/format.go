@@ -17,6 +17,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // formats are the functions of the templates.
@@ -48,7 +49,7 @@ var formats = template.FuncMap{
 	"unsent":      unsentLink,
 	"address":     address,
 	"parameters":  adminview.Parameters,
-	"states":      func(some ...stored.State) []stored.State { return some },
+	"states":      func(some ...outbox.State) []outbox.State { return some },
 	"pair":        func(v *view, value any) any { return map[string]any{"View": v, "It": value} },
 }
 

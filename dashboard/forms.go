@@ -9,8 +9,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/outbox"
 )
 
 // buttons is a form that prepares an action.
@@ -22,7 +22,7 @@ type buttons struct {
 
 // ForFilter returns the actions that work on all states of the filter in the address.
 func (v *view) ForFilter() buttons {
-	states := slices.DeleteFunc(append(v.AllStates(), admin.Timer), func(s stored.State) bool { return !v.Chosen(s) })
+	states := slices.DeleteFunc(append(v.AllStates(), admin.Timer), func(s outbox.State) bool { return !v.Chosen(s) })
 	return v.buttons(address("actions", v.Filter()), " all that match", states...)
 }
 
@@ -64,10 +64,10 @@ func (v *view) ForChosen(l messageList) buttons {
 	return b
 }
 
-func (v *view) buttons(address, label string, states ...stored.State) buttons {
+func (v *view) buttons(address, label string, states ...outbox.State) buttons {
 	b := buttons{Address: address, Label: label}
 	for _, a := range []admin.Action{admin.Retry, admin.Replay, admin.Discard} {
-		refused := func(s stored.State) bool { return !adminview.Accepts(a, s) }
+		refused := func(s outbox.State) bool { return !adminview.Accepts(a, s) }
 		if v.User.Operator && len(states) > 0 && !slices.ContainsFunc(states, refused) {
 			b.Actions = append(b.Actions, a)
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 )
@@ -29,7 +28,7 @@ func (s withHandler) Status(ctx context.Context, o admin.StatusOptions) (admin.S
 func (s withHandler) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error) {
 	w, err := s.Store.Scan(ctx, scan)
 	for i := range w.Items {
-		w.Items[i].State = stored.StateSent
+		w.Items[i].State = outbox.StateSent
 	}
 	return w, err
 }

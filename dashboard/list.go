@@ -12,9 +12,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/outbox"
 )
 
 // messageList is one page of the messages that match a filter.
@@ -72,7 +72,7 @@ func (d *Dashboard) readRows(ctx context.Context, q url.Values, show func(messag
 // newest message, because people mostly look for recent ones.
 func (d *Dashboard) listMessages(ctx context.Context, q url.Values, search admin.NewestQuery) (messageList, error) {
 	f := search.Filter
-	indexed := f.ParkedOnly() || f.Only(stored.StatePending) || f.Error+f.Cause != "" || len(f.IDs)+len(f.Places) > 0
+	indexed := f.ParkedOnly() || f.Only(outbox.StatePending) || f.Error+f.Cause != "" || len(f.IDs)+len(f.Places) > 0
 	if !indexed && adminview.KindOf(f.States...).HasPlace {
 		return d.searchMessages(ctx, q, search)
 	}
@@ -232,7 +232,7 @@ func (v *view) Due(m admin.Item) time.Time { return adminview.Due(&m, v.d.now())
 func (v *view) PageSizes() []string { return []string{"50", "200", "1000"} }
 
 // backlogStates are the states of the messages in a backlog.
-var backlogStates = []string{string(stored.StatePending), string(stored.StateRetrying), string(stored.StateBlocked)}
+var backlogStates = []string{string(outbox.StatePending), string(outbox.StateRetrying), string(outbox.StateBlocked)}
 
 // stateTab is a link above the list of messages. It changes the states, and keeps the other filters.
 type stateTab struct {
@@ -255,15 +255,15 @@ func (v *view) StateTabs() []stateTab {
 	if counted {
 		tabs[1].Count = status.Value.Backlog(route)
 	}
-	for _, state := range []stored.State{
-		stored.StatePending, stored.StateRetrying, stored.StateBlocked, stored.StateScheduled,
-		stored.StateFailed, stored.StateExpired, stored.StateDiscarded,
+	for _, state := range []outbox.State{
+		outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled,
+		outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded,
 	} {
 		tab := v.stateTab(string(state), string(state))
 		if counted {
 			tab.Count = status.Value.Count(route, state)
 		}
-		if counted && route == "" && state == stored.StateDiscarded {
+		if counted && route == "" && state == outbox.StateDiscarded {
 			tab.Covers = "on routes" // the list also has discarded unrouted messages
 		}
 		tabs = append(tabs, tab)
@@ -272,7 +272,7 @@ func (v *view) StateTabs() []stateTab {
 	if counted && route == "" {
 		unrouted.Count = status.Value.unroutedCount()
 	}
-	return append(tabs, unrouted, v.stateTab("sent", string(stored.StateSent)), v.timerTab(len(others) == 0))
+	return append(tabs, unrouted, v.stateTab("sent", string(outbox.StateSent)), v.timerTab(len(others) == 0))
 }
 
 // timerTab drops the filters that no timer can match.

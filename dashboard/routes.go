@@ -11,8 +11,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/outbox"
 )
 
 // route is a route with what the pages say about it.
@@ -120,11 +120,11 @@ func (s state) Rate(name string) string {
 }
 
 // Count returns how many messages have a state on a route, or on all if name is empty.
-func (s state) Count(name string, of stored.State) string {
+func (s state) Count(name string, of outbox.State) string {
 	sum, about, more := int64(0), "", ""
 	for r := range s.routes(name) {
 		n, atLeast := r.Count(of)
-		if of == stored.StatePending {
+		if of == outbox.StatePending {
 			if n, atLeast = r.Pending, r.PendingAtLeast; r.PendingEstimated > 0 {
 				about = "≈ "
 			}
@@ -133,7 +133,7 @@ func (s state) Count(name string, of stored.State) string {
 			more = "+"
 		}
 	}
-	if of != stored.StatePending && !s.Knows(admin.FigureParked) {
+	if of != outbox.StatePending && !s.Knows(admin.FigureParked) {
 		return "?"
 	}
 	return about + count(sum) + more

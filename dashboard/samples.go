@@ -7,7 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -70,7 +70,7 @@ func (s *samples) add(now *admin.Status) {
 // givenUp counts the messages that have left the backlog without being sent.
 func givenUp(s *admin.Status) (sum int64) {
 	for i := range s.Routes {
-		for _, state := range []stored.State{stored.StateFailed, stored.StateExpired, stored.StateDiscarded} {
+		for _, state := range []outbox.State{outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded} {
 			n, _ := s.Routes[i].Count(state)
 			sum += n
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // view is one rendering of a page. Templates call its exported methods.
@@ -125,7 +125,7 @@ func (v *view) IsDue(t time.Time) bool { return !t.After(v.d.now()) }
 func (v *view) Hides() []string           { return v.d.config.HidePayloads }
 func (v *view) Name() string              { return v.d.config.Name }
 func (v *view) MaxAge() string            { return duration(v.d.config.MaxAge) }
-func (v *view) AllStates() []stored.State { return append(slices.Clone(admin.States), admin.NoRoute) }
+func (v *view) AllStates() []outbox.State { return append(slices.Clone(admin.States), admin.NoRoute) }
 func (v *view) Incomplete() bool          { return v.incomplete }
 func (v *view) Streams() bool             { return v.live || v.incomplete }
 
@@ -160,7 +160,7 @@ func (v *view) Tabs() (tabs []page) {
 }
 
 // Chosen reports whether the filter in the address names a state.
-func (v *view) Chosen(state stored.State) bool {
+func (v *view) Chosen(state outbox.State) bool {
 	return slices.Contains(adminview.Words(v.Query["state"]), string(state))
 }
 

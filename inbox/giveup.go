@@ -4,14 +4,13 @@ import (
 	"context"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
 // Failure says why a message is given up.
 type Failure struct {
-	// State is the one that the message would get otherwise: stored.StateFailed or stored.StateExpired.
-	State stored.State
+	// State is the one that the message would get otherwise: outbox.StateFailed or outbox.StateExpired.
+	State outbox.State
 	// Error is the text of the last error, as operators would see it, or says that the message has expired.
 	Error string
 }

@@ -21,7 +21,6 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -180,7 +179,7 @@ func TestHandlerThatFails(t *testing.T) {
 				s.counts(1, 2, 0)
 				s.after(20*time.Second, "invoices", "b1")
 				s.counts(1, 2, 1)
-				page, err := s.admin.List(s.Context(), admin.Query{Filter: admin.Filter{States: []stored.State{stored.StateFailed}, Error: text}})
+				page, err := s.admin.List(s.Context(), admin.Query{Filter: admin.Filter{States: []outbox.State{outbox.StateFailed}, Error: text}})
 				if s.must(err); len(page.Messages) != 1 {
 					s.Errorf("%d failed messages have this error, want 1", len(page.Messages))
 				}

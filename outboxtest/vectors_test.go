@@ -16,7 +16,6 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/vectors"
 	"github.com/postrider/postrider/outbox"
@@ -61,7 +60,7 @@ func startRelay(t *testing.T, route relay.Route) (writer, advancer) {
 		time.Sleep(cmp.Or(d, 2*poll)) // after a write, the relay needs a poll to find it
 		synctest.Wait()
 		for _, p := range store.Parked(route.Name) {
-			if name := string(p.Message.Payload); p.State == stored.StateFailed && !reported[name] {
+			if name := string(p.Message.Payload); p.State == outbox.StateFailed && !reported[name] {
 				reported[name] = true
 				failed = append(failed, name)
 			}

@@ -6,7 +6,6 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/spill"
@@ -187,7 +186,7 @@ func (w *worker) forgetSuspect(o *storage.Outcome) {
 		return
 	}
 	delete(w.suspects, d.Seq)
-	if o.State == stored.StateDiscarded {
+	if o.State == outbox.StateDiscarded {
 		m := d.Message // a pointer into o would move every outcome to the heap
 		w.queueFor(&m).to.expireOutage(0)
 	}

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -74,10 +73,10 @@ func poison(t *testing.T, what relay.OnFailure, attempts int) {
 		switch {
 		case string(p.Message.Payload) == "1000":
 			keptPoison = true
-			if p.State != stored.StateFailed || p.Attempts != attempts || !strings.Contains(p.Error, "crashed while it sent this message") {
+			if p.State != outbox.StateFailed || p.Attempts != attempts || !strings.Contains(p.Error, "crashed while it sent this message") {
 				t.Errorf("the poison is %s after %d attempts: %s", p.State, p.Attempts, p.Error)
 			}
-		case what == relay.Hold && string(p.Message.Payload) == "1001" && p.State == stored.StateBlocked:
+		case what == relay.Hold && string(p.Message.Payload) == "1001" && p.State == outbox.StateBlocked:
 		default:
 			t.Errorf("parked: %s as %s after %d attempts", p.Message.Payload, p.State, p.Attempts)
 		}

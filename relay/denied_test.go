@@ -9,7 +9,6 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/defaults"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -43,7 +42,7 @@ func TestDeniedKeyWaits(t *testing.T) {
 			if c.fails {
 				return
 			}
-			if p := n.store.Parked("orders")[0]; p.State != stored.StatePending || p.Error != "403" {
+			if p := n.store.Parked("orders")[0]; p.State != outbox.StatePending || p.Error != "403" {
 				n.Errorf("an operator sees %+v", p)
 			}
 			n.noisy = nil

@@ -41,14 +41,14 @@ func (w *worker) takeFailure(d *storage.Delivery) *contract.Failure {
 	if !w.r.givesUp(&d.Message) {
 		return nil
 	}
-	isExpired := d.State == stored.StateExpired
+	isExpired := d.State == outbox.StateExpired
 	if isExpired {
-		d.State = stored.StatePending
+		d.State = outbox.StatePending
 	}
 	first, hasFailed := stored.CutGivingUp(d.Error)
 	switch {
 	case hasFailed && d.Attempts > 0: // otherwise an operator has retried it
-		return &contract.Failure{State: stored.StateFailed, Error: first}
+		return &contract.Failure{State: outbox.StateFailed, Error: first}
 	case isExpired:
 		return contract.NewExpiry()
 	case w.mayLackResult(d) && d.Attempts >= w.r.Retry.MaxAttempts:
@@ -69,7 +69,7 @@ func (it *item) keepFailure(o *storage.Outcome) {
 
 // hasFailed reports whether the message is to be given up because of an error.
 func (it *item) hasFailed() bool {
-	return it.failure != nil && it.failure.State == stored.StateFailed
+	return it.failure != nil && it.failure.State == outbox.StateFailed
 }
 
 // giveUp lets the give-up function have the next attempt of a message that would fail. It returns false if the message
@@ -152,7 +152,7 @@ func (c *call) recordFailure(err error) {
 		w.r.markUnanswered(it)
 	}
 	if !w.dropIfDiscarded(it) {
-		w.recordUnsent(it, storage.Outcome{State: stored.StateRetrying, Attempts: it.delivery.Attempts, Error: it.failure.Error, RetryAfter: time.Millisecond})
+		w.recordUnsent(it, storage.Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts, Error: it.failure.Error, RetryAfter: time.Millisecond})
 	}
 }
 

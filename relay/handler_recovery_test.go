@@ -12,7 +12,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -60,14 +59,14 @@ func TestPoisonMessageBesideAHungHandlerFailsAlone(t *testing.T) {
 				return routes
 			})
 		}
-		if p := inner.Parked("poisoned"); len(p) != 1 || p[0].Message.Key != "poison" || p[0].State != stored.StateFailed {
+		if p := inner.Parked("poisoned"); len(p) != 1 || p[0].Message.Key != "poison" || p[0].State != outbox.StateFailed {
 			t.Errorf("parked: %+v, want only the poison, as failed", p)
 		}
 		if p := inner.Parked("healthy"); len(p) != 0 || healthy.Load() != 1 {
 			t.Errorf("the healthy route has not resumed; parked: %+v", p)
 		}
 		for _, p := range inner.Parked("hung") {
-			if p.State == stored.StateFailed || p.Attempts > 0 {
+			if p.State == outbox.StateFailed || p.Attempts > 0 {
 				t.Errorf("a message of the hung handler was charged: %+v", p)
 			}
 		}

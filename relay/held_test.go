@@ -14,7 +14,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -71,7 +70,7 @@ func TestTheLogRemindsOfABlockedKey(t *testing.T) {
 		}
 
 		n.noisy = refuseWith(outbox.Snooze(time.Hour, nil)) // the key waits again, but not for an operator
-		n.act(admin.Retry, stored.StateFailed)
+		n.act(admin.Retry, outbox.StateFailed)
 		n.burst(20, ofKey("anna"), isQuiet)
 		time.Sleep(2 * time.Minute)
 		n.wantReminders(log, 7)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestInvariantsAreCheckedOnlyOnRequest(t *testing.T) {
@@ -48,7 +48,7 @@ func TestBrokenInvariantsAreFound(t *testing.T) {
 		damage(r, c)
 		return errors.Join(r.checkCalls(), w.checkCalls())
 	}
-	sent := storage.Outcome{Delivery: storage.Delivery{Seq: 1}, State: stored.StateSent}
+	sent := storage.Outcome{Delivery: storage.Delivery{Seq: 1}, State: outbox.StateSent}
 
 	for want, err := range map[string]error{
 		`a call goes from "ended" to "ended"`:      checkTransition("call", callTransitions, callEnded, callEnded),

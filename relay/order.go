@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // keyOrder decides whose turn it is among the messages of each key on one shard.
@@ -159,10 +159,10 @@ func (o *keyOrder) record(it *item, out *storage.Outcome) (closes bool) {
 		c = &closedKey{}
 		o.closed[it.key] = c
 	}
-	if out.State != stored.StateBlocked {
+	if out.State != outbox.StateBlocked {
 		c.again.addUnsent(it.delivery)
 	}
-	if out.State == stored.StateFailed {
+	if out.State == outbox.StateFailed {
 		c.failed = append(c.failed, it.delivery.Seq)
 	}
 	if !it.turn.counted {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -270,14 +269,14 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		}
 		return strings.Join(all, " ")
 	}
-	refuse := func(state stored.State) string {
+	refuse := func(state outbox.State) string {
 		it := items[name]
 		if !o.record(it, &storage.Outcome{Delivery: *it.delivery, State: state, RetryAfter: 1}) {
 			return "open"
 		}
 		followers := o.split(it)
 		for _, f := range followers {
-			o.record(f, &storage.Outcome{Delivery: *f.delivery, State: stored.StateBlocked})
+			o.record(f, &storage.Outcome{Delivery: *f.delivery, State: outbox.StateBlocked})
 		}
 		return names(followers...)
 	}
@@ -289,12 +288,12 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		place, parked = storage.PlaceNone, true
 	case "sent":
 		it := items[name]
-		o.record(it, &storage.Outcome{Delivery: *it.delivery, State: stored.StateSent})
+		o.record(it, &storage.Outcome{Delivery: *it.delivery, State: outbox.StateSent})
 		return names(o.next(it))
 	case "retrying":
-		return refuse(stored.StateRetrying)
+		return refuse(outbox.StateRetrying)
 	case "failed":
-		return refuse(stored.StateFailed)
+		return refuse(outbox.StateFailed)
 	case "cut":
 		last := items[name]
 		return names(o.cutAfter(cmp.Or(o.heads[last.key], last), last)...)
@@ -320,7 +319,7 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		items[name] = o.headsOf(it)[key].turn.last
 	}
 	if may == blockBehindParked {
-		o.record(it, &storage.Outcome{Delivery: *it.delivery, State: stored.StateBlocked})
+		o.record(it, &storage.Outcome{Delivery: *it.delivery, State: outbox.StateBlocked})
 	}
 	return map[orderDecision]string{publishNow: "goes", followHead: "follows", blockBehindParked: "blocked"}[may]
 }

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -69,7 +68,7 @@ func parkedAndBack(t *testing.T, fault fault, key func(int, int) string, mode st
 	if !s.BreakerOpen || s.DestinationsAway != 1 || len(s.Destinations) != 1 || s.Destinations[0].Name != "q1" || s.Destinations[0].Error == "" || s.Destinations[0].Parked < n/2 {
 		t.Errorf("nothing shows what is away: %+v", s)
 	}
-	states := make(map[stored.State]int)
+	states := make(map[outbox.State]int)
 	for _, p := range store.Parked("queues") {
 		states[p.State]++
 		if p.Attempts > 0 || !strings.HasPrefix(p.Message.Topic, "q1") {

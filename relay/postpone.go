@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // A message whose turn has come in its line may still have to wait: for a left call of this relay, or for a retried message
@@ -22,7 +22,7 @@ func (w *worker) offerPostponed() {
 	w.postponed = nil
 	for _, it := range postponed {
 		if it.delivery.Place == storage.PlaceNext && w.order.isClosed(it.key) {
-			w.recordUnsent(it, storage.Outcome{State: stored.StateBlocked, Attempts: it.delivery.Attempts})
+			w.recordUnsent(it, storage.Outcome{State: outbox.StateBlocked, Attempts: it.delivery.Attempts})
 		} else {
 			w.offer(it)
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -100,7 +99,7 @@ func TestOutageEndsSoonAfterItsPendingMessagesAreDiscarded(t *testing.T) {
 				defer stop()
 				time.Sleep(20 * time.Second)
 				began := reportedStatus(t, store).Troubles[0].Since
-				filter := admin.Filter{Route: "orders", Key: discarded, States: []stored.State{stored.StatePending}}
+				filter := admin.Filter{Route: "orders", Key: discarded, States: []outbox.State{outbox.StatePending}}
 				if _, err := admin.New(memstore.NewAdmin(store)).Act(t.Context(), admin.Request{Action: admin.Discard, Filter: filter}); err != nil {
 					t.Fatal(err)
 				}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -197,7 +196,7 @@ func TestOneUnknownDestinationAmongMany(t *testing.T) {
 			t.Errorf("%d messages arrived, want 99", got)
 		}
 		parked := store.Parked("orders")
-		if len(parked) != 1 || parked[0].State != stored.StateFailed || parked[0].Attempts != 1 || parked[0].Error != "no such queue" {
+		if len(parked) != 1 || parked[0].State != outbox.StateFailed || parked[0].Attempts != 1 || parked[0].Error != "no such queue" {
 			t.Errorf("parked: %+v", parked)
 		}
 		if s := r.Stats().Routes[0]; s.Failed != 1 || s.Sent != 99 {
@@ -226,7 +225,7 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		if !slices.Equal(at, want) {
 			t.Errorf("tried at %v, want %v", at, want)
 		}
-		if p := store.Parked("orders"); len(p) != 1 || p[0].State != stored.StateFailed || p[0].Attempts != 5 {
+		if p := store.Parked("orders"); len(p) != 1 || p[0].State != outbox.StateFailed || p[0].Attempts != 5 {
 			t.Errorf("parked: %+v", p)
 		}
 	})
@@ -242,7 +241,7 @@ func TestOnFailure(t *testing.T) {
 				faults := script{errors: map[string][]error{"2": times(9, outbox.Permanent(errTest))}}
 				route := orders(&membroker.Publisher{Broker: broker, Before: func(ctx context.Context, m outbox.Message) error {
 					if n := string(m.Payload); m.Key == "k" && n > "2" && !slices.ContainsFunc(store.Parked("orders"), func(p memstore.Parked) bool {
-						return p.State == stored.StateFailed
+						return p.State == outbox.StateFailed
 					}) {
 						t.Errorf("message %s published before the failure of 2 was recorded", n)
 					}

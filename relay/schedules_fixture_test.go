@@ -14,7 +14,6 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -141,7 +140,7 @@ func (f *scheduleFixture) wantRuns(want string) {
 	}
 }
 
-func (f *scheduleFixture) wantParked(state stored.State, want int64) {
+func (f *scheduleFixture) wantParked(state outbox.State, want int64) {
 	f.t.Helper()
 	status, err := f.operator().Status(f.t.Context(), admin.StatusOptions{})
 	if err != nil {
@@ -154,9 +153,9 @@ func (f *scheduleFixture) wantParked(state stored.State, want int64) {
 
 func (f *scheduleFixture) operator() *admin.Admin { return admin.New(memstore.NewAdmin(f.Store)) }
 
-func (f *scheduleFixture) retry(state stored.State) {
+func (f *scheduleFixture) retry(state outbox.State) {
 	f.t.Helper()
-	filter := admin.Filter{Route: "cleanup", States: []stored.State{state}}
+	filter := admin.Filter{Route: "cleanup", States: []outbox.State{state}}
 	if _, err := f.operator().Act(f.t.Context(), admin.Request{Action: admin.Retry, Filter: filter}); err != nil {
 		f.t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // The runs of a schedule must neither pile up nor overlap. A route needs no expression for that, so it works also in a relay
@@ -44,7 +44,7 @@ func (w *worker) noteRun(d *storage.Delivery) {
 		return
 	}
 	w.r.relay.schedules.newest.note(d.Message.Topic, at, w.lease.StoreTime())
-	if _, known := w.firstRuns[d.Message.Topic]; !known && d.State == stored.StatePending && d.Place != storage.PlaceNone {
+	if _, known := w.firstRuns[d.Message.Topic]; !known && d.State == outbox.StatePending && d.Place != storage.PlaceNone {
 		w.firstRuns[d.Message.Topic] = d.Seq
 	}
 }

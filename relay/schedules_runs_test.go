@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -20,7 +19,7 @@ func TestASlowJobNeitherOverlapsNorPilesUp(t *testing.T) {
 		f.start(f.config("* * * * *"))
 		time.Sleep(11 * time.Minute)
 		f.wantRuns("00:01, 00:03, 00:05, 00:08, 00:10")
-		f.wantParked(stored.StateExpired, 5)
+		f.wantParked(outbox.StateExpired, 5)
 	})
 }
 
@@ -32,7 +31,7 @@ func TestARunThatAlwaysFailsEndsAsFailedAndBlocksNothing(t *testing.T) {
 		f.start(config)
 		time.Sleep(6 * time.Minute)
 		f.wantRuns("00:01, 00:01, 00:01, 00:03, 00:03, 00:03, 00:05")
-		f.wantParked(stored.StateFailed, 2)
+		f.wantParked(outbox.StateFailed, 2)
 		if lines := f.log.with("block"); len(lines) > 0 {
 			t.Errorf("the log says %q", lines)
 		}
@@ -90,7 +89,7 @@ func TestAWorkerThatWasAwayGetsOnlyTheNewestRun(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		f.wantRuns("00:03")
-		f.retry(stored.StateExpired)
+		f.retry(outbox.StateExpired)
 		time.Sleep(5 * time.Second)
 		f.wantRuns("00:03, 00:01, 00:02")
 	})
@@ -110,7 +109,7 @@ func TestAnApplicationsMessageIsNoRun(t *testing.T) {
 		enqueue(t, f.Store, rerun)
 		time.Sleep(time.Minute)
 		f.wantRuns("00:01, Dec31 00:00")
-		f.wantParked(stored.StateBlocked, 1)
+		f.wantParked(outbox.StateBlocked, 1)
 	})
 }
 
@@ -128,7 +127,7 @@ func TestARetriedRunDoesNotOverlapAnother(t *testing.T) {
 				}
 				f.start(f.config("* * * * *"))
 				time.Sleep(retryAt)
-				f.retry(stored.StateFailed)
+				f.retry(outbox.StateFailed)
 				time.Sleep(175*time.Second - retryAt)
 				if retryAt < 2*time.Minute {
 					f.wantRuns("00:01, 00:01, 00:02")
@@ -156,7 +155,7 @@ func TestARunThatCrashesItsProcessEndsAsFailed(t *testing.T) {
 			stop()
 		}
 		first := f.Parked("cleanup")[0]
-		if first.State != stored.StateFailed || !strings.Contains(string(first.Message.Payload), "00:01:00") {
+		if first.State != outbox.StateFailed || !strings.Contains(string(first.Message.Payload), "00:01:00") {
 			t.Errorf("the run %s is %s", first.Message.Payload, first.State)
 		}
 	})
@@ -180,7 +179,7 @@ func TestARetriedRunOutlastsACancelledCall(t *testing.T) {
 		config.Drain = time.Second
 		stop := f.start(config)
 		time.Sleep(150 * time.Second)
-		f.retry(stored.StateFailed)
+		f.retry(outbox.StateFailed)
 		time.Sleep(5 * time.Second)
 		stop()
 		f.start(config)

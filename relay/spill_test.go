@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -18,9 +17,9 @@ import (
 )
 
 // act applies an operator's action to the route's messages in a state.
-func (n *neighbourhood) act(action admin.Action, state stored.State) {
+func (n *neighbourhood) act(action admin.Action, state outbox.State) {
 	n.Helper()
-	n.actOn(action, admin.Filter{States: []stored.State{state}})
+	n.actOn(action, admin.Filter{States: []outbox.State{state}})
 }
 
 func (n *neighbourhood) actOn(action admin.Action, filter admin.Filter) {
@@ -153,17 +152,17 @@ func TestRetriedMessagesKeepTheirOrder(t *testing.T) {
 	}
 	withTenants(t, "parked for their turn", func(n *neighbourhood) {
 		fail(n, "orders", func() error { time.Sleep(time.Second); return nil })
-		n.act(admin.Retry, stored.StateFailed)
+		n.act(admin.Retry, outbox.StateFailed)
 		n.wantAllAfter(time.Minute)
 		n.wantParking(true)
 	})
 	withTenants(t, "after an undone discard", func(n *neighbourhood) {
 		n.route.OnFailure = relay.Hold
 		fail(n, "orders", func() error { time.Sleep(time.Second); return nil })
-		n.act(admin.Discard, stored.StateBlocked)
-		n.act(admin.Discard, stored.StateFailed)
+		n.act(admin.Discard, outbox.StateBlocked)
+		n.act(admin.Discard, outbox.StateFailed)
 		time.Sleep(5 * time.Second)
-		n.act(admin.Retry, stored.StateDiscarded)
+		n.act(admin.Retry, outbox.StateDiscarded)
 		n.wantAllAfter(time.Minute)
 	})
 	withNeighbour(t, "a single run does not wait for those behind a refused one", func(n *neighbourhood) {
@@ -171,7 +170,7 @@ func TestRetriedMessagesKeepTheirOrder(t *testing.T) {
 		n.burst(3, ofKey("k"))
 		runOnce(n.T, n.store, *n.route)
 		n.noisy = refuseWith(errGateway)
-		n.act(admin.Retry, stored.StateFailed)
+		n.act(admin.Retry, outbox.StateFailed)
 		n.burst(20, isQuiet, ofKey("other"))
 		began := time.Now()
 		result, _, _ := runOnce(n.T, n.store, *n.route)
@@ -185,7 +184,7 @@ func TestRetriedMessagesKeepTheirOrder(t *testing.T) {
 			n.toQueues()
 			fail(n, "q1", outage.answer)
 			outage.begin(err, 15*time.Second)
-			n.act(admin.Retry, stored.StateFailed)
+			n.act(admin.Retry, outbox.StateFailed)
 			time.Sleep(10 * time.Second)
 			_ = n.stop()
 			n.start()
@@ -214,7 +213,7 @@ func TestDiscardedMessagesLeaveTheCounts(t *testing.T) {
 		if got := n.stats().Destinations; len(got) == 1 && got[0].Parked > n.enqueued-len(parked.IDs) {
 			n.Errorf("%d of %d messages are discarded, but the relay reports %+v", len(parked.IDs), n.enqueued, got)
 		}
-		n.act(admin.Discard, stored.StatePending)
+		n.act(admin.Discard, outbox.StatePending)
 		time.Sleep(time.Minute)
 		if s := n.stats(); len(s.Destinations) > 0 || s.BreakerOpen || s.InFlight > 0 {
 			n.Errorf("nothing is left, but the relay reports %+v", s.Destinations)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
 
@@ -135,10 +135,10 @@ func (r *route) failedFix(keyed bool) string {
 		fix = "they block the later messages of their keys, if they have one; fix the cause, then retry them to keep the order, " +
 			"or release or discard them to send the later ones first"
 	}
-	return fix + "; to see them, run " + r.listCommand(stored.StateFailed)
+	return fix + "; to see them, run " + r.listCommand(outbox.StateFailed)
 }
 
 // listCommand returns the command that lists the route's messages of a state.
-func (r *route) listCommand(state stored.State) string {
+func (r *route) listCommand(state outbox.State) string {
 	return r.relay.config.Command("list --route " + cmdline.Quote(r.Name) + " --state " + string(state))
 }

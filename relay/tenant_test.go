@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -152,7 +151,7 @@ func TestPoisonBehindADeferredBacklogIsFound(t *testing.T) {
 		}
 		var failed []string
 		for _, p := range n.store.Parked("orders") {
-			if p.State == stored.StateFailed {
+			if p.State == outbox.StateFailed {
 				failed = append(failed, p.Message.Key)
 			}
 		}

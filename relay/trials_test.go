@@ -4,15 +4,15 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // After the second crash in a row, what may have been in flight is dangerous, and stays so
 // while it is blocked.
 func TestWhatIsDangerous(t *testing.T) {
-	again := storage.Delivery{Seq: 1, State: stored.StatePending, Again: true}
-	fresh := storage.Delivery{Seq: 2, State: stored.StatePending}
-	expired := storage.Delivery{Seq: 3, State: stored.StateExpired, Again: true}
+	again := storage.Delivery{Seq: 1, State: outbox.StatePending, Again: true}
+	fresh := storage.Delivery{Seq: 2, State: outbox.StatePending}
+	expired := storage.Delivery{Seq: 3, State: outbox.StateExpired, Again: true}
 	for crashes, want := range map[int]bool{1: false, 2: true, 3: true} {
 		if got := newTrials(crashes).takeCandidate(&again); got != want {
 			t.Errorf("after %d crashes: %t, want %t", crashes, got, want)
@@ -23,7 +23,7 @@ func TestWhatIsDangerous(t *testing.T) {
 	if none.takeCandidate(&again) || trials.takeCandidate(&fresh) || trials.takeCandidate(&expired) {
 		t.Error("something harmless is dangerous")
 	}
-	trials.record(&item{}, &storage.Outcome{Delivery: storage.Delivery{Seq: 2, State: stored.StatePending, Again: true}, State: stored.StateBlocked})
+	trials.record(&item{}, &storage.Outcome{Delivery: storage.Delivery{Seq: 2, State: outbox.StatePending, Again: true}, State: outbox.StateBlocked})
 	if !trials.takeCandidate(&fresh) {
 		t.Error("a blocked message is harmless when it comes again")
 	}
@@ -48,7 +48,7 @@ func TestDangerousMessagesAreLeft(t *testing.T) {
 	if !trials.left() {
 		t.Error("one is tried")
 	}
-	if over := trials.record(it, &storage.Outcome{State: stored.StateSent}); over != trial.over {
+	if over := trials.record(it, &storage.Outcome{State: outbox.StateSent}); over != trial.over {
 		t.Error("the end of the trial is not told")
 	}
 	if trials.left() {

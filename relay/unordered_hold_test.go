@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -24,7 +23,7 @@ func TestAFailedMessageBlocksNoKeyWithoutOrder(t *testing.T) {
 		numbers(t, store, 1, "k")
 		time.Sleep(5 * time.Second)
 		page, err := admin.New(memstore.NewAdmin(store)).List(t.Context(), admin.Query{})
-		if err != nil || len(page.Messages) != 1 || page.Messages[0].State != stored.StateFailed || page.Messages[0].Holds {
+		if err != nil || len(page.Messages) != 1 || page.Messages[0].State != outbox.StateFailed || page.Messages[0].Holds {
 			t.Errorf("%+v, %v", page.Messages, err)
 		}
 	})

@@ -12,19 +12,19 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // actions run in this order. Before them, half of the messages are sent.
 var actions = []struct {
 	action admin.Action
-	state  stored.State
+	state  outbox.State
 	halves int
 }{
-	{admin.Replay, stored.StateSent, 1},
-	{admin.Discard, stored.StatePending, 2},
-	{admin.Retry, stored.StateDiscarded, 2},
-	{admin.Discard, stored.StateRetrying, 2},
+	{admin.Replay, outbox.StateSent, 1},
+	{admin.Discard, outbox.StatePending, 2},
+	{admin.Retry, outbox.StateDiscarded, 2},
+	{admin.Discard, outbox.StateRetrying, 2},
 }
 
 // Both checks share the databases, which take long to start and to fill.
@@ -61,7 +61,7 @@ func actAndErase(t *testing.T, d database, messages int) map[string]int64 {
 	for _, a := range actions {
 		step, before := fmt.Sprint(a.action, " ", a.state), d.reads()
 		result, err := admin.New(d.store).Act(ctx, admin.Request{Action: a.action, Force: true,
-			Filter: admin.Filter{Route: "orders", States: []stored.State{a.state}}})
+			Filter: admin.Filter{Route: "orders", States: []outbox.State{a.state}}})
 		check(t, err)
 		if want := a.halves * messages / 2; int(result.Changed) != want {
 			t.Fatalf("%s has changed %d messages, want %d", step, result.Changed, want)

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/telemetry"
 )
 
@@ -44,7 +44,7 @@ func collectorOf(status func() admin.Status) prometheus.Collector {
 // The collector may be given a store's own Status, which has no Backlog.
 func TestBacklogIncludesRetryingAndBlockedMessages(t *testing.T) {
 	route := admin.RouteStatus{Name: "orders", Pending: 7, Parked: []admin.StateCount{
-		{State: stored.StateRetrying, Count: 20}, {State: stored.StateBlocked, Count: 300}, {State: stored.StateFailed, Count: 4000},
+		{State: outbox.StateRetrying, Count: 20}, {State: outbox.StateBlocked, Count: 300}, {State: outbox.StateFailed, Count: 4000},
 	}}
 	got := gather(t, collectorOf(func() admin.Status { return admin.Status{Routes: []admin.RouteStatus{route}} }))
 	if got["postrider_backlog_messages"] != 327 || got["postrider_pending_messages"] != 7 {

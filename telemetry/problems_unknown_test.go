@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/telemetry"
 )
 
@@ -18,7 +18,7 @@ func TestAProblemStaysWhileItsFigureIsUnknown(t *testing.T) {
 		var err error
 		c := telemetry.NewStoreCollector(telemetry.StoreConfig{Status: func(context.Context, admin.StatusOptions) (admin.Status, error) { return status, err }})
 		healthy := []admin.RouteStatus{{Name: "orders"}}
-		failing := []admin.RouteStatus{{Name: "orders", Parked: []admin.StateCount{{State: stored.StateFailed, Count: 4}}}}
+		failing := []admin.RouteStatus{{Name: "orders", Parked: []admin.StateCount{{State: outbox.StateFailed, Count: 4}}}}
 		slow := admin.Status{Routes: healthy, Unknown: []admin.Figure{admin.FigureParked}}
 		for _, step := range []struct {
 			name   string

@@ -17,7 +17,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/metrics"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -104,13 +104,13 @@ func collectRoute(ch chan<- prometheus.Metric, r *relay.RouteStats, now time.Tim
 	gauge(limitBytes, float64(r.Limits.InFlightBytes))
 	gauge(limitPending, float64(r.Limits.ParkedPending))
 	counter(received, r.Received)
-	counter(outcomes, r.Sent, string(stored.StateSent))
-	counter(outcomes, r.Retried, string(stored.StateRetrying))
-	counter(outcomes, r.Failed, string(stored.StateFailed))
-	counter(outcomes, r.Blocked, string(stored.StateBlocked))
-	counter(outcomes, r.Scheduled, string(stored.StateScheduled))
-	counter(outcomes, r.Expired, string(stored.StateExpired))
-	counter(outcomes, r.Pending, string(stored.StatePending))
+	counter(outcomes, r.Sent, string(outbox.StateSent))
+	counter(outcomes, r.Retried, string(outbox.StateRetrying))
+	counter(outcomes, r.Failed, string(outbox.StateFailed))
+	counter(outcomes, r.Blocked, string(outbox.StateBlocked))
+	counter(outcomes, r.Scheduled, string(outbox.StateScheduled))
+	counter(outcomes, r.Expired, string(outbox.StateExpired))
+	counter(outcomes, r.Pending, string(outbox.StatePending))
 	counter(givenUp, r.GivenUp)
 	counter(unavailable, r.Unavailable)
 	counter(fenced, r.Fenced)

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // StoreConfig configures a collector of metrics that are read from the database.
@@ -173,8 +174,8 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		gauge(routePaused, metrics.Truth(r.Paused), r.Name)
 		gauge(routeOrphaned, metrics.Truth(r.Orphaned && !r.Paused), r.Name)
-		for _, state := range []stored.State{
-			stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed, stored.StateExpired, stored.StateDiscarded,
+		for _, state := range []outbox.State{
+			outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded,
 		} {
 			if !status.Knows(admin.FigureParked) {
 				break

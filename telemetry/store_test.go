@@ -14,7 +14,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/metrics"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/telemetry"
@@ -23,7 +22,7 @@ import (
 func TestStoreCollector(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	status := admin.Status{At: now, Unrouted: []admin.Unrouted{{Topic: "x", Messages: 2}, {Topic: "y", Messages: 3}}, Routes: []admin.RouteStatus{
-		{Name: "orders", Pending: 12, OldestPending: now.Add(-90 * time.Second), Parked: []admin.StateCount{{State: stored.StateFailed, Count: 4, Oldest: now.Add(-time.Hour)}},
+		{Name: "orders", Pending: 12, OldestPending: now.Add(-90 * time.Second), Parked: []admin.StateCount{{State: outbox.StateFailed, Count: 4, Oldest: now.Add(-time.Hour)}},
 			Troubles: []admin.Trouble{{Class: "unavailable", Since: now.Add(-time.Minute)}, {Class: "unavailable", Relay: "other", Since: now.Add(-2 * time.Minute)}}},
 		{Name: "bad \xff name", Paused: true, Orphaned: true, OldestPending: now.Add(time.Hour)}, // a clock that was set back
 		{Name: "old", Orphaned: true},
@@ -200,7 +199,7 @@ func TestSettlesAreTimed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, outcomes := range [][]storage.Outcome{nil, {{Delivery: got[0], State: stored.StateSent}}} {
+	for _, outcomes := range [][]storage.Outcome{nil, {{Delivery: got[0], State: outbox.StateSent}}} {
 		if err := lease.Settle(t.Context(), outcomes); err != nil {
 			t.Fatal(err)
 		}

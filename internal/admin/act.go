@@ -11,26 +11,26 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // takes lists the states that each action accepts: all of them, and the usual ones. The
 // usual states apply if a Request names neither states nor messages.
-var takes = map[Action]struct{ all, usual []stored.State }{
+var takes = map[Action]struct{ all, usual []outbox.State }{
 	Retry: {
-		[]stored.State{stored.StateFailed, stored.StateRetrying, stored.StateExpired, stored.StateDiscarded, stored.StatePending},
-		[]stored.State{stored.StateFailed},
+		[]outbox.State{outbox.StateFailed, outbox.StateRetrying, outbox.StateExpired, outbox.StateDiscarded, outbox.StatePending},
+		[]outbox.State{outbox.StateFailed},
 	},
-	Release: {[]stored.State{stored.StateFailed}, []stored.State{stored.StateFailed}},
+	Release: {[]outbox.State{outbox.StateFailed}, []outbox.State{outbox.StateFailed}},
 	Discard: {
-		[]stored.State{stored.StatePending, stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed, stored.StateExpired, NoRoute},
-		[]stored.State{stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed},
+		[]outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, NoRoute},
+		[]outbox.State{outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed},
 	},
-	Replay: {[]stored.State{stored.StateSent, Unknown, Skipped, NoRoute}, []stored.State{stored.StateSent}},
+	Replay: {[]outbox.State{outbox.StateSent, Unknown, Skipped, NoRoute}, []outbox.State{outbox.StateSent}},
 }
 
 // Takes returns the message states that the action applies to.
-func (a Action) Takes() []stored.State { return takes[a].all }
+func (a Action) Takes() []outbox.State { return takes[a].all }
 
 // ErrTooWide means that a Request names no messages and has no filter. It would affect
 // every message of every route.
@@ -121,7 +121,7 @@ type Result struct {
 	NotFound []NotFound `json:"not_found,omitempty"`
 	// FailedOn has the routes on which the messages of Counts.FailedElsewhere have failed, each with
 	// their states there: failed, retrying or both.
-	FailedOn map[string][]stored.State `json:"-"`
+	FailedOn map[string][]outbox.State `json:"-"`
 	// Found contains the messages that a dry run matched, for Request.Among.
 	Found *Found `json:"-"`
 }
@@ -165,7 +165,7 @@ func (s foundSet) has(item *Item) bool {
 
 // isGivenUp reports whether the relay has stopped trying to send the message.
 func isGivenUp(item *Item) bool {
-	return item.State == stored.StateFailed || item.State == stored.StateExpired
+	return item.State == outbox.StateFailed || item.State == outbox.StateExpired
 }
 
 // Act applies the action to all matching messages. It uses transactions of at most MaxOperation
@@ -202,7 +202,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 		return result, err
 	}
 	named := len(r.Filter.IDs)+len(r.Filter.Places) > 0
-	r.IncludeExpired = r.IncludeExpired || named || slices.Contains(r.Filter.States, stored.StateExpired)
+	r.IncludeExpired = r.IncludeExpired || named || slices.Contains(r.Filter.States, outbox.StateExpired)
 	if !named {
 		if err := r.narrow(accepted, kind.usual, layout.Now); err != nil {
 			return result, err
@@ -236,7 +236,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 }
 
 // narrow checks the filter, and fills in the usual states and the end time.
-func (r *Request) narrow(all, usual []stored.State, now time.Time) error {
+func (r *Request) narrow(all, usual []outbox.State, now time.Time) error {
 	f := &r.Filter
 	if f.Route == "" && f.Topic == "" && f.Key == nil && f.Type == "" && f.Since.IsZero() && f.Until.IsZero() && !f.byAdmin() && !r.Wide {
 		return ErrTooWide
@@ -259,7 +259,7 @@ func (r *Request) narrow(all, usual []stored.State, now time.Time) error {
 // may surprise an operator, and can overlap.
 type Counts struct {
 	// States counts the messages by their state before the action.
-	States map[stored.State]int64 `json:"states,omitempty"`
+	States map[outbox.State]int64 `json:"states,omitempty"`
 	// Routes counts them by route. The empty name is used for discarded messages that were
 	// unrouted.
 	Routes map[string]int64 `json:"routes,omitempty"`
@@ -292,7 +292,7 @@ func (c *Counts) detach() { c.States, c.Routes = maps.Clone(c.States), maps.Clon
 func (c *Counts) add(r *Request, t *Touched, now time.Time) {
 	m := &t.Item
 	if c.States == nil {
-		c.States, c.Routes = map[stored.State]int64{}, map[string]int64{}
+		c.States, c.Routes = map[outbox.State]int64{}, map[string]int64{}
 	}
 	c.States[m.State]++
 	count := func(n *int64, condition bool) {
@@ -318,7 +318,7 @@ func (c *Counts) add(r *Request, t *Touched, now time.Time) {
 
 // reschedules reports whether a retry or a replay lets the message wait for its NotBefore.
 func (r *Request) reschedules(m *Item, now time.Time) bool {
-	return m.NotBefore.After(now) && (passedOver(m) || m.State == stored.StateDiscarded && m.Replay == 0 && !r.SendEarly)
+	return m.NotBefore.After(now) && (passedOver(m) || m.State == outbox.StateDiscarded && m.Replay == 0 && !r.SendEarly)
 }
 
 // addRoute counts a message by its route, after add.

@@ -30,7 +30,6 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/routenames"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/outbox"
 )
@@ -300,7 +299,7 @@ type Item struct {
 
 // Standing is the state of a message on a route, with its attempts and its last error.
 type Standing struct {
-	State stored.State `json:"state"`
+	State outbox.State `json:"state"`
 	// Attempts is the number of attempts that the message has used. It is not kept for a sent message, and is
 	// 0 then.
 	Attempts int `json:"attempts"`

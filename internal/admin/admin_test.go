@@ -8,25 +8,25 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestFindings(t *testing.T) {
 	now := time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC)
 	shards := []admin.ShardStatus{{Owner: "relay-1"}, {Owner: "relay-2"}, {Owner: "relay-1"}, {}}
-	count := func(s stored.State, n int64, more bool) []admin.StateCount {
+	count := func(s outbox.State, n int64, more bool) []admin.StateCount {
 		return []admin.StateCount{{State: s, Count: n, AtLeast: more}}
 	}
 	s := admin.Status{At: now, Routes: []admin.RouteStatus{
 		{Name: "well", Shards: shards, OldestPending: now.Add(-time.Second)},
 		{Name: "idle", Orphaned: true},
 		{Name: "dead", Orphaned: true, Pending: 7, OldestPending: now.Add(-50 * time.Hour)},
-		{Name: "waiting", Orphaned: true, Parked: append(append(count(stored.StateRetrying, 1, false), count(stored.StateBlocked, 2, true)...), count(stored.StateScheduled, 4, false)...)},
+		{Name: "waiting", Orphaned: true, Parked: append(append(count(outbox.StateRetrying, 1, false), count(outbox.StateBlocked, 2, true)...), count(outbox.StateScheduled, 4, false)...)},
 		{Name: "slow", Pending: 9, Shards: shards, OldestPending: now.Add(-2 * time.Minute)},
 		{Name: "paused", Orphaned: true, Paused: true, PausedAt: now.Add(-2 * time.Hour), PausedBy: "anna", Pending: 3, OldestPending: now.Add(-time.Hour)},
-		{Name: "failing", Shards: shards, Parked: count(stored.StateFailed, 1, false), LastError: "no such queue"},
-		{Name: "holding", Shards: shards, Parked: append(count(stored.StateFailed, 2, false), count(stored.StateBlocked, 31, false)...), Held: admin.Held{Keys: 2, Messages: 31}, LastError: "too large"},
-		{Name: "trying", Shards: shards, Parked: append(count(stored.StateRetrying, 5, true), count(stored.StateBlocked, 2, false)...)},
+		{Name: "failing", Shards: shards, Parked: count(outbox.StateFailed, 1, false), LastError: "no such queue"},
+		{Name: "holding", Shards: shards, Parked: append(count(outbox.StateFailed, 2, false), count(outbox.StateBlocked, 31, false)...), Held: admin.Held{Keys: 2, Messages: 31}, LastError: "too large"},
+		{Name: "trying", Shards: shards, Parked: append(count(outbox.StateRetrying, 5, true), count(outbox.StateBlocked, 2, false)...)},
 	}, Unrouted: []admin.Unrouted{{Topic: "lost", Messages: 2, Newest: now.Add(-time.Minute)}}, Found: []admin.Finding{
 		{Kind: "slot", Text: "a slot keeps much"}, {Kind: "hidden", Bad: true, Route: "well", Text: "a policy hides rows"},
 	}}
@@ -66,7 +66,7 @@ func TestNothingStandsStillUnheard(t *testing.T) {
 	const maxAge = 5 * time.Minute
 	at := time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC)
 	served, shard := []admin.ShardStatus{{Owner: "relay-1"}}, 0
-	parked := func(s stored.State, since time.Time) []admin.StateCount {
+	parked := func(s outbox.State, since time.Time) []admin.StateCount {
 		return []admin.StateCount{{State: s, Count: 1, Oldest: since}}
 	}
 	for name, route := range map[string]func(since time.Time) admin.RouteStatus{
@@ -74,7 +74,7 @@ func TestNothingStandsStillUnheard(t *testing.T) {
 			return admin.RouteStatus{Paused: true, PausedAt: since, OldestPending: since, Pending: 1}
 		},
 		"a forgotten pause, and only messages that were set aside": func(since time.Time) admin.RouteStatus {
-			return admin.RouteStatus{Paused: true, PausedAt: since, Parked: parked(stored.StateScheduled, since)}
+			return admin.RouteStatus{Paused: true, PausedAt: since, Parked: parked(outbox.StateScheduled, since)}
 		},
 		"a relay that does not say why": func(since time.Time) admin.RouteStatus {
 			return admin.RouteStatus{Shards: served, OldestPending: since, Pending: 1}
@@ -89,13 +89,13 @@ func TestNothingStandsStillUnheard(t *testing.T) {
 			return admin.RouteStatus{Troubles: []admin.Trouble{{Class: "store", Shard: &shard, Since: since}}}
 		},
 		"every message is refused": func(since time.Time) admin.RouteStatus {
-			return admin.RouteStatus{Shards: served, Parked: parked(stored.StateRetrying, since)}
+			return admin.RouteStatus{Shards: served, Parked: parked(outbox.StateRetrying, since)}
 		},
 		"a shard that hands out nothing that was set aside": func(since time.Time) admin.RouteStatus {
-			return admin.RouteStatus{Shards: served, OldestDue: since, Parked: parked(stored.StateScheduled, at)}
+			return admin.RouteStatus{Shards: served, OldestDue: since, Parked: parked(outbox.StateScheduled, at)}
 		},
 		"followers that nobody sends": func(since time.Time) admin.RouteStatus {
-			return admin.RouteStatus{Shards: served, Parked: parked(stored.StateBlocked, since)}
+			return admin.RouteStatus{Shards: served, Parked: parked(outbox.StateBlocked, since)}
 		},
 	} {
 		for ago, want := range map[time.Duration]bool{maxAge - time.Second: false, maxAge + time.Second: true} {
@@ -170,13 +170,13 @@ func (s *stands) Change(_ context.Context, op admin.Operation, _ *admin.Entry) (
 // stands in the log cannot be retried.
 func TestRetryLeavesWhatOnlyTheLogHas(t *testing.T) {
 	item := func(seq int64, changed time.Time) admin.Item {
-		return admin.Item{Ref: admin.Ref{Route: "r", Place: admin.Place{Seq: seq}}, Standing: admin.Standing{State: stored.StatePending, ChangedAt: changed}}
+		return admin.Item{Ref: admin.Ref{Route: "r", Place: admin.Place{Seq: seq}}, Standing: admin.Standing{State: outbox.StatePending, ChangedAt: changed}}
 	}
 	for _, dry := range []bool{true, false} {
 		store := &stands{items: []admin.Item{item(1, time.Time{}), item(2, time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC))}}
 		left := map[int64]string{}
 		result, err := admin.New(store).Act(t.Context(), admin.Request{
-			Action: admin.Retry, Filter: admin.Filter{Route: "r", States: []stored.State{stored.StatePending}}, DryRun: dry,
+			Action: admin.Retry, Filter: admin.Filter{Route: "r", States: []outbox.State{outbox.StatePending}}, DryRun: dry,
 			Each: func(m admin.Touched) { left[m.Seq] = m.Left },
 		})
 		if err != nil || result.Matched != 1 {

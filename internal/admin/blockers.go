@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // A discard takes the messages that block a key after all others of their shard. Otherwise a relay would
@@ -18,7 +18,7 @@ type postponed struct {
 	unreported [][]Touched
 }
 
-func isBlocker(m *Item) bool { return mayBlock(m) && m.State != stored.StateBlocked && m.Replay == 0 }
+func isBlocker(m *Item) bool { return mayBlock(m) && m.State != outbox.StateBlocked && m.Replay == 0 }
 
 // discardBlockers ends the current shard.
 func (c *messageChange) discardBlockers(ctx context.Context) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/outbox"
 )
 
 // causeBytes is how many bytes of a hash name a cause.
@@ -38,7 +39,7 @@ func (s *Standing) Cause() string {
 
 // setQueued sets Queued. A snoozed message may have no attempts either, but it is due later.
 func (s *Standing) setQueued() {
-	s.Queued = s.State == stored.StateRetrying && s.Attempts == 0 && !s.DueAt.After(s.ChangedAt)
+	s.Queued = s.State == outbox.StateRetrying && s.Attempts == 0 && !s.DueAt.After(s.ChangedAt)
 }
 
 func isCause(text string) bool {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Place is a message reference: the shard and the sequence number that locate a message in its
@@ -45,29 +45,29 @@ type Ref struct {
 // Unknown is the state of a message that the route had read past before a relay of v0.3.0 or
 // earlier changed the route's topics. There is no record of whether the route matched the message
 // then.
-const Unknown stored.State = "unknown"
+const Unknown outbox.State = "unknown"
 
 // Skipped is the state of a message that the route had read past before it subscribed to the topic,
 // and that needs no operator: another route handles it, or it has expired or was discarded.
-const Skipped stored.State = "skipped"
+const Skipped outbox.State = "skipped"
 
 // States lists all states that a message can have on a route, in display order.
-var States = []stored.State{
-	stored.StatePending, stored.StateRetrying, stored.StateBlocked, stored.StateScheduled,
-	stored.StateFailed, stored.StateExpired, stored.StateDiscarded, stored.StateSent, Unknown, Skipped,
+var States = []outbox.State{
+	outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled,
+	outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded, outbox.StateSent, Unknown, Skipped,
 }
 
 // parkedStates are the states of parked messages.
-var parkedStates = []stored.State{
-	stored.StateRetrying, stored.StateBlocked, stored.StateScheduled,
-	stored.StateFailed, stored.StateExpired, stored.StateDiscarded,
+var parkedStates = []outbox.State{
+	outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled,
+	outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded,
 }
 
 // Filter selects messages on routes. A field with its zero value selects everything.
 type Filter struct {
 	Route string `json:"route,omitempty"`
 	// States are the states to select. A message may have a different state on each route.
-	States []stored.State `json:"states,omitempty"`
+	States []outbox.State `json:"states,omitempty"`
 	// Topic is a topic, or a pattern like those of routes. If it has no asterisk, `\xHH` matches a byte, in
 	// lower-case hexadecimal. So `\x2a` matches a literal asterisk.
 	Topic string `json:"topic,omitempty"`
@@ -174,8 +174,8 @@ func (f *Filter) ParkedOnly() bool {
 }
 
 // Only reports whether the filter names states and all of them are among the given ones.
-func (f *Filter) Only(states ...stored.State) bool {
-	return len(f.States) > 0 && !slices.ContainsFunc(f.States, func(s stored.State) bool { return !slices.Contains(states, s) })
+func (f *Filter) Only(states ...outbox.State) bool {
+	return len(f.States) > 0 && !slices.ContainsFunc(f.States, func(s outbox.State) bool { return !slices.Contains(states, s) })
 }
 
 func join[T ~string](texts []T) string {

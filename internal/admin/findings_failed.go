@@ -4,19 +4,19 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // kindExpired means that messages have recently expired before they were sent.
 const kindExpired Kind = "expired"
 
 func (r routeCheck) failed() []Finding {
-	c := r.parked(stored.StateFailed)
+	c := r.parked(outbox.StateFailed)
 	if c.Count == 0 {
 		return nil
 	}
-	f := Finding{Kind: KindFailed, Bad: true, Since: c.Oldest, Error: r.lastErrorOf(stored.StateFailed)}
+	f := Finding{Kind: KindFailed, Bad: true, Since: c.Oldest, Error: r.lastErrorOf(outbox.StateFailed)}
 	f.Title = messages(c.Count, c.AtLeast) + " failed" + r.Held.titleEnd(c.Count)
 	f.describe(r.Held.waiting(), phrase.Fact("Failed messages are kept, but are not retried automatically."), phrase.Figure(r.Dropped.text()))
 	if r.Held.Messages > 0 {
@@ -45,7 +45,7 @@ func (r routeCheck) failed() []Finding {
 
 // blocked returns a sentence about the blocked messages, if there are any.
 func (r routeCheck) blocked() phrase.Sentence {
-	c := r.parked(stored.StateBlocked)
+	c := r.parked(outbox.StateBlocked)
 	if c.Count == 0 {
 		return phrase.Sentence{}
 	}
@@ -55,7 +55,7 @@ func (r routeCheck) blocked() phrase.Sentence {
 // retrying returns a Finding for the retrying messages that have an error or are snoozed, and one for
 // those that an operator has queued.
 func (r routeCheck) retrying() (all []Finding) {
-	c := r.parked(stored.StateRetrying)
+	c := r.parked(outbox.StateRetrying)
 	switch {
 	case r.rejected() > 0:
 		all = append(all, r.retriedAfterError(c))
@@ -69,7 +69,7 @@ func (r routeCheck) retrying() (all []Finding) {
 }
 
 func (r routeCheck) retriedAfterError(c StateCount) Finding {
-	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest, Error: r.lastErrorOf(stored.StateRetrying)}
+	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest, Error: r.lastErrorOf(outbox.StateRetrying)}
 	f.Title = messagesAre(r.rejected(), c.AtLeast) + " being retried after an error"
 	if r.Paused || r.Orphaned {
 		f.Title = messagesAre(r.rejected(), c.AtLeast) + " waiting to be retried after an error"
@@ -85,7 +85,7 @@ func (r routeCheck) retriedAfterError(c StateCount) Finding {
 }
 
 func (r routeCheck) snoozed(c StateCount) Finding {
-	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest, Error: r.lastErrorOf(stored.StateRetrying)}
+	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest, Error: r.lastErrorOf(outbox.StateRetrying)}
 	f.Title = messagesAre(c.Snoozed, c.AtLeast) + " snoozed"
 	who := "destination"
 	if r.runsHandler() {
@@ -119,7 +119,7 @@ func (r routeCheck) oldestWaits(c StateCount) phrase.Sentence {
 
 // expired is never Bad, because the application has asked for the expiry, or a newer run does the work.
 func (r routeCheck) expired() []Finding {
-	c := r.parked(stored.StateExpired)
+	c := r.parked(outbox.StateExpired)
 	if c.Recent == 0 {
 		return nil
 	}
@@ -136,7 +136,7 @@ func (r routeCheck) expired() []Finding {
 }
 
 // lastErrorOf returns the route's last error if the store gives none by state.
-func (r *RouteStatus) lastErrorOf(state stored.State) string {
+func (r *RouteStatus) lastErrorOf(state outbox.State) string {
 	if slices.ContainsFunc(r.Parked, func(c StateCount) bool { return c.LastError != "" }) {
 		return r.parked(state).LastError
 	}

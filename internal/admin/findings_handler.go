@@ -9,6 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -32,7 +33,7 @@ func (a *Admin) findMissingFunctions(ctx context.Context, s *Status) {
 		r := &s.Routes[i]
 		hasHandler := r.runsHandler() || slices.ContainsFunc(r.Traffic, func(t Traffic) bool { return t.Calls != nil })
 		for j, c := range r.Parked {
-			hasErrors := (c.State == stored.StateRetrying || c.State == stored.StateFailed) && c.Count > c.Queued
+			hasErrors := (c.State == outbox.StateRetrying || c.State == outbox.StateFailed) && c.Count > c.Queued
 			if !hasErrors || !hasHandler || lacksFunction(c.LastError) {
 				continue
 			}
@@ -44,10 +45,10 @@ func (a *Admin) findMissingFunctions(ctx context.Context, s *Status) {
 }
 
 // firstWithoutFunction returns nil if the sample has no such message. An error costs only the finding.
-func (a *Admin) firstWithoutFunction(ctx context.Context, r *RouteStatus, state stored.State) *Item {
+func (a *Admin) firstWithoutFunction(ctx context.Context, r *RouteStatus, state outbox.State) *Item {
 	for _, shard := range r.Shards {
 		w, err := a.store.Scan(ctx, Scan{
-			Route: r.Name, Shard: shard.Shard, Filter: Filter{States: []stored.State{state}}, Look: noFunctionSample, Limit: noFunctionSample,
+			Route: r.Name, Shard: shard.Shard, Filter: Filter{States: []outbox.State{state}}, Look: noFunctionSample, Limit: noFunctionSample,
 		})
 		if err != nil {
 			return nil
@@ -77,11 +78,11 @@ func (r routeCheck) noFunction() []Finding {
 	selection := cmdline.Flag("error", stored.NoFunction)
 	fix := phrase.Say("Deploy a function for the type, or ignore the type with the option that the error names.")
 	f := Finding{Kind: KindNoFunction}
-	if f.Error, f.Since = r.parked(stored.StateFailed).missingFunction(); f.Error != "" {
+	if f.Error, f.Since = r.parked(outbox.StateFailed).missingFunction(); f.Error != "" {
 		f.Title, f.Bad = "messages have failed"+cause, true
 		f.describe(phrase.Fact("A deploy alone does not send them."))
 		f.advise(fix, r.command("retry", "--state failed "+selection, "afterwards"))
-	} else if f.Error, f.Since = r.parked(stored.StateRetrying).missingFunction(); f.Error != "" {
+	} else if f.Error, f.Since = r.parked(outbox.StateRetrying).missingFunction(); f.Error != "" {
 		f.Title, f.Bad = "messages wait"+cause, Age(f.Since, r.now) > max(r.maxAge, longestRollout)
 		f.Error = f.Error[strings.Index(f.Error, stored.NoFunction):] // without the snooze
 		f.describe(phrase.Figure("One has been waiting for "+r.age(f.Since)+"."),

@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
-func parkedFor(state stored.State, n int64, age time.Duration) admin.StateCount {
+func parkedFor(state outbox.State, n int64, age time.Duration) admin.StateCount {
 	return admin.StateCount{State: state, Count: n, Oldest: noon.Add(-age)}
 }
 
 // The kind decides which alert fires: late messages page, and the errors of single messages only warn.
 func TestOnlyAnErrorOfTheirAgeExplainsBlockedMessages(t *testing.T) {
-	const retrying, failed = stored.StateRetrying, stored.StateFailed
+	const retrying, failed = outbox.StateRetrying, outbox.StateFailed
 	type kinds = []admin.Kind
 	for name, c := range map[string]struct {
 		blockedFor time.Duration
@@ -34,7 +34,7 @@ func TestOnlyAnErrorOfTheirAgeExplainsBlockedMessages(t *testing.T) {
 		"a failure of their age":             {time.Hour, 300, parkedFor(failed, 1, time.Hour), kinds{admin.KindFailed}},
 		"a failure that holds no key":        {time.Hour, 0, parkedFor(failed, 1, time.Hour), kinds{admin.KindStuck, admin.KindFailed}},
 	} {
-		s := parkedLook(0, 0, 0, parkedFor(stored.StateBlocked, 300, c.blockedFor), c.other)
+		s := parkedLook(0, 0, 0, parkedFor(outbox.StateBlocked, 300, c.blockedFor), c.other)
 		s.Routes[0].Held = admin.Held{Keys: min(c.held, 1), Messages: c.held}
 		var got kinds
 		for _, f := range s.Findings(0) {
@@ -52,7 +52,7 @@ func TestOnlyAnErrorOfTheirAgeExplainsBlockedMessages(t *testing.T) {
 func TestOnlyARouteThatSendsNothingIsToldToRestart(t *testing.T) {
 	for name, late := range map[string]func(*admin.RouteStatus){
 		"pending": func(r *admin.RouteStatus) { r.Pending, r.OldestPending = 900, noon.Add(-time.Hour) },
-		"blocked": func(r *admin.RouteStatus) { r.Parked = []admin.StateCount{parkedAs(stored.StateBlocked, 900)} },
+		"blocked": func(r *admin.RouteStatus) { r.Parked = []admin.StateCount{parkedAs(outbox.StateBlocked, 900)} },
 		"overdue": func(r *admin.RouteStatus) { r.OldestDue = noon.Add(-time.Hour) },
 	} {
 		for _, c := range []struct {
@@ -72,16 +72,16 @@ func TestOnlyARouteThatSendsNothingIsToldToRestart(t *testing.T) {
 }
 
 func TestANewErrorLeavesADrainingBacklogItsEstimate(t *testing.T) {
-	now := parkedLook(10, 1590, 0, parkedAs(stored.StateBlocked, 3409), parkedFor(stored.StateRetrying, 1, 0))
-	now.SetTrends(parkedLook(0, 0, 0, parkedAs(stored.StateBlocked, 5000)))
+	now := parkedLook(10, 1590, 0, parkedAs(outbox.StateBlocked, 3409), parkedFor(outbox.StateRetrying, 1, 0))
+	now.SetTrends(parkedLook(0, 0, 0, parkedAs(outbox.StateBlocked, 5000)))
 	if all := now.Findings(0); !all[0].CatchingUp {
 		t.Errorf("%+v", all)
 	}
 }
 
 func TestADrainingBacklogNamesTheMostFrequentErrors(t *testing.T) {
-	now := parkedLook(10, 1590, 0, parkedAs(stored.StateBlocked, 3409))
-	now.SetTrends(parkedLook(0, 0, 0, parkedAs(stored.StateBlocked, 5000)))
+	now := parkedLook(10, 1590, 0, parkedAs(outbox.StateBlocked, 3409))
+	now.SetTrends(parkedLook(0, 0, 0, parkedAs(outbox.StateBlocked, 5000)))
 	now.Routes[0].Troubles = []admin.Trouble{
 		{Destination: "a", Class: "retryable", Error: "500", Count: 1, Since: now.At, LastAt: now.At},
 		{Destination: "b", Class: "retryable", Error: "502", Count: 900, Since: now.At, LastAt: now.At},
@@ -92,8 +92,8 @@ func TestADrainingBacklogNamesTheMostFrequentErrors(t *testing.T) {
 }
 
 func TestShortOutagesLeaveADrainingBacklogItsEstimate(t *testing.T) {
-	now := parkedLook(10, 1590, 0, parkedAs(stored.StateBlocked, 3409))
-	now.SetTrends(parkedLook(0, 0, 0, parkedAs(stored.StateBlocked, 5000)))
+	now := parkedLook(10, 1590, 0, parkedAs(outbox.StateBlocked, 3409))
+	now.SetTrends(parkedLook(0, 0, 0, parkedAs(outbox.StateBlocked, 5000)))
 	now.Routes[0].Troubles = []admin.Trouble{{Class: "intermittent", Error: "503", Count: 2, Since: now.At, LastAt: now.At}}
 	if all := now.Findings(0); !all[0].CatchingUp {
 		t.Errorf("%+v", all)

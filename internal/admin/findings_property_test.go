@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // condition adds a fault, or something harmless, that began at a time. It removes nothing.
@@ -26,7 +26,7 @@ func earlier(a, b time.Time) time.Time {
 }
 
 // park counts one more message of a state, as a store does.
-func park(r *admin.RouteStatus, state stored.State, since time.Time) *admin.StateCount {
+func park(r *admin.RouteStatus, state outbox.State, since time.Time) *admin.StateCount {
 	i := slices.IndexFunc(r.Parked, func(c admin.StateCount) bool { return c.State == state })
 	if i < 0 {
 		i, r.Parked = len(r.Parked), append(r.Parked, admin.StateCount{State: state})
@@ -37,7 +37,7 @@ func park(r *admin.RouteStatus, state stored.State, since time.Time) *admin.Stat
 	return c
 }
 
-func parks(state stored.State) condition {
+func parks(state outbox.State) condition {
 	return func(_ *admin.Status, r *admin.RouteStatus, since time.Time) { park(r, state, since) }
 }
 
@@ -53,30 +53,30 @@ var messageConditions = map[string]condition{
 		r.Pending++
 		r.OldestPending = earlier(r.OldestPending, since)
 	},
-	"a blocked message":   parks(stored.StateBlocked),
-	"a failed attempt":    parks(stored.StateRetrying),
-	"a failed message":    parks(stored.StateFailed),
-	"a scheduled message": parks(stored.StateScheduled),
-	"a discarded message": parks(stored.StateDiscarded),
+	"a blocked message":   parks(outbox.StateBlocked),
+	"a failed attempt":    parks(outbox.StateRetrying),
+	"a failed message":    parks(outbox.StateFailed),
+	"a scheduled message": parks(outbox.StateScheduled),
+	"a discarded message": parks(outbox.StateDiscarded),
 	"a held key": func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
-		park(r, stored.StateFailed, since)
-		park(r, stored.StateBlocked, since)
+		park(r, outbox.StateFailed, since)
+		park(r, outbox.StateBlocked, since)
 		r.Held.Add(1, 1, 100)
 	},
 	"a due message": func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
-		park(r, stored.StateScheduled, since).Due++
+		park(r, outbox.StateScheduled, since).Due++
 		r.OldestDue = earlier(r.OldestDue, since)
 	},
 	"a snooze": func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
-		park(r, stored.StateRetrying, since).Snoozed++
+		park(r, outbox.StateRetrying, since).Snoozed++
 	},
 	"an operator's retry": func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
-		c := park(r, stored.StateRetrying, since)
+		c := park(r, outbox.StateRetrying, since)
 		c.Queued++
 		c.QueuedAt = earlier(c.QueuedAt, since)
 	},
 	"an expiry": func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
-		park(r, stored.StateExpired, since).Recent++
+		park(r, outbox.StateExpired, since).Recent++
 	},
 	"a due timer": func(s *admin.Status, _ *admin.RouteStatus, since time.Time) {
 		s.Timers.Overdue++

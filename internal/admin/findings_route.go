@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // keptUnlessExpired says what happens to waiting messages.
@@ -75,21 +75,21 @@ func (r routeCheck) isLate() bool {
 
 // pendingAreLate includes the messages that an operator has retried.
 func (r routeCheck) pendingAreLate() bool {
-	return r.tooOld(r.OldestPending) || r.tooOld(r.parked(stored.StateRetrying).QueuedAt)
+	return r.tooOld(r.OldestPending) || r.tooOld(r.parked(outbox.StateRetrying).QueuedAt)
 }
 
 // blockedAreLate reports whether blocked messages have waited for too long, and no Bad finding explains it.
 // The counts do not say what each waits for, but that cannot be a much younger message.
 func (r routeCheck) blockedAreLate() bool {
-	since := r.parked(stored.StateBlocked).Oldest
-	retrying := r.parked(stored.StateRetrying)
+	since := r.parked(outbox.StateBlocked).Oldest
+	retrying := r.parked(outbox.StateRetrying)
 	behindRetry := retrying.Count > retrying.Queued && r.tooOld(retrying.Oldest) && retrying.Oldest.Sub(since) <= r.maxAge
 	return r.tooOld(since) && !behindRetry
 }
 
 // hasParkedWork reports whether parked messages need a relay, now or later.
 func (r routeCheck) hasParkedWork() bool {
-	return r.parked(stored.StateRetrying).Count+r.parked(stored.StateBlocked).Count+r.parked(stored.StateScheduled).Count > 0
+	return r.parked(outbox.StateRetrying).Count+r.parked(outbox.StateBlocked).Count+r.parked(outbox.StateScheduled).Count > 0
 }
 
 // backlogSize returns the backlog in words, such as "about 1,200 messages".
@@ -128,7 +128,7 @@ func (r routeCheck) noneWaiting() phrase.Sentence {
 
 // scheduledLater returns a sentence about the messages that are not due yet, if there are any.
 func (r routeCheck) scheduledLater() phrase.Sentence {
-	c := r.parked(stored.StateScheduled)
+	c := r.parked(outbox.StateScheduled)
 	if c.Count <= c.Due {
 		return phrase.Sentence{}
 	}
@@ -156,7 +156,7 @@ func (r *RouteStatus) runsHandler() bool {
 // OldestWaiting returns the time since which the oldest pending, retrying, blocked or overdue
 // message has been waiting. It is zero if none is waiting.
 func (r *RouteStatus) OldestWaiting() time.Time {
-	all := []time.Time{r.OldestPending, r.OldestDue, r.parked(stored.StateRetrying).Oldest, r.parked(stored.StateBlocked).Oldest}
+	all := []time.Time{r.OldestPending, r.OldestDue, r.parked(outbox.StateRetrying).Oldest, r.parked(outbox.StateBlocked).Oldest}
 	all = slices.DeleteFunc(all, time.Time.IsZero)
 	if len(all) == 0 {
 		return time.Time{}

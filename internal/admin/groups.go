@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // MaxGroups is the maximum number of groups in Groups.
@@ -17,7 +17,7 @@ const MaxGroups = 1000
 // Group describes the messages of one route that have the same state and the same cause.
 type Group struct {
 	Route string       `json:"route"`
-	State stored.State `json:"state"`
+	State outbox.State `json:"state"`
 	// Cause is the value for Filter.Cause. See Standing.Cause.
 	Cause string `json:"cause"`
 	Class string `json:"class,omitempty"`
@@ -39,7 +39,7 @@ type Group struct {
 
 // Filter returns the filter that selects the group's messages.
 func (g *Group) Filter() Filter {
-	return Filter{Route: g.Route, States: []stored.State{g.State}, Cause: g.Cause, Dropped: g.Dropped}
+	return Filter{Route: g.Route, States: []outbox.State{g.State}, Cause: g.Cause, Dropped: g.Dropped}
 }
 
 // Groups is the result of [Admin.Groups]: messages grouped by cause.
@@ -67,7 +67,7 @@ func (a *Admin) Groups(ctx context.Context, f Filter, progress func(Groups) bool
 		return Groups{}, fmt.Errorf("%w: timers are not grouped by cause: list them to see their errors", ErrWrongState)
 	}
 	if len(f.States) == 0 {
-		f.States = []stored.State{stored.StateFailed, stored.StateRetrying}
+		f.States = []outbox.State{outbox.StateFailed, outbox.StateRetrying}
 	}
 	c := groupCounter{index: map[groupKey]int{}}
 	_, err := messageSource{a}.walk(ctx, f, nil, func() int { return groupPage }, func(_ Ref, w Window) bool {
@@ -87,7 +87,7 @@ const groupPage = 2500
 
 type groupKey struct {
 	route       string
-	state       stored.State
+	state       outbox.State
 	class, text string
 	dropped     Fate
 	queued      bool

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Held counts what a route's failed messages block until an operator acts. StatusOptions.CountUpTo limits
@@ -52,7 +52,7 @@ func (h Held) waiting() phrase.Sentence {
 // withoutHeld returns the check for the messages that do not wait for an operator. Only they can be late, or
 // need a relay.
 func (r routeCheck) withoutHeld() routeCheck {
-	i := slices.IndexFunc(r.Parked, func(c StateCount) bool { return c.State == stored.StateBlocked })
+	i := slices.IndexFunc(r.Parked, func(c StateCount) bool { return c.State == outbox.StateBlocked })
 	if i < 0 || r.Held.Messages == 0 {
 		return r
 	}
@@ -61,7 +61,7 @@ func (r routeCheck) withoutHeld() routeCheck {
 	blocked := &rest.Parked[i]
 	blocked.Count = max(blocked.Count-r.Held.Messages, 0)
 	// The oldest blocked message may be a held one, unless every failed message is much younger.
-	if blocked.Count == 0 || r.parked(stored.StateFailed).Oldest.Sub(blocked.Oldest) <= r.maxAge {
+	if blocked.Count == 0 || r.parked(outbox.StateFailed).Oldest.Sub(blocked.Oldest) <= r.maxAge {
 		blocked.Oldest = time.Time{}
 	}
 	r.RouteStatus = &rest

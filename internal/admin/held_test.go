@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // withHeld returns a Status whose route has had failed messages, and the held ones behind them, for an hour.
 func withHeld(failed int64, held admin.Held) *admin.Status {
-	s := parkedLook(0, 0, 0, parkedFor(stored.StateFailed, failed, time.Hour))
+	s := parkedLook(0, 0, 0, parkedFor(outbox.StateFailed, failed, time.Hour))
 	r := &s.Routes[0]
 	r.OnFailure, r.Held = "hold", held
 	if held.Messages > 0 {
-		r.Parked = append(r.Parked, parkedFor(stored.StateBlocked, held.Messages, time.Hour))
+		r.Parked = append(r.Parked, parkedFor(outbox.StateBlocked, held.Messages, time.Hour))
 	}
 	return s
 }

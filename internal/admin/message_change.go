@@ -11,9 +11,10 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
-func (messageSource) takes(action Action) ([]stored.State, error) { return action.Takes(), nil }
+func (messageSource) takes(action Action) ([]outbox.State, error) { return action.Takes(), nil }
 
 // messageChange is the change of messages.
 type messageChange struct {
@@ -200,7 +201,7 @@ func (a Action) refuses(item *Item, now time.Time) string {
 
 // endedUnrouted reports whether the message expired or was discarded while it was unrouted.
 func endedUnrouted(item *Item) bool {
-	return (item.State == stored.StateExpired || item.State == stored.StateDiscarded) && item.ChangedAt.IsZero()
+	return (item.State == outbox.StateExpired || item.State == outbox.StateDiscarded) && item.ChangedAt.IsZero()
 }
 
 // forgotten says why the message may have its effect again if it is replayed. It returns an
@@ -220,7 +221,7 @@ func (l *Layout) forgotten(item *Item) string {
 // pendingUnparked reports whether the message is unread or in a relay's memory. Discarding it revokes the
 // lease on its shard.
 func pendingUnparked(item Item) bool {
-	return item.State == stored.StatePending && item.ChangedAt.IsZero()
+	return item.State == outbox.StatePending && item.ChangedAt.IsZero()
 }
 
 // revocations has the leases that a discard has revoked, each with its end once that is known.
@@ -291,7 +292,7 @@ func (f freedKeys) add(m *Item) int64 {
 	case m.Place == k.head:
 		k.free = true
 		return k.waiting
-	case m.State == stored.StateBlocked && k.waiting > 0:
+	case m.State == outbox.StateBlocked && k.waiting > 0:
 		k.waiting--
 		if k.free {
 			return -1
@@ -303,7 +304,7 @@ func (f freedKeys) add(m *Item) int64 {
 // mayBlock reports whether blocked messages can be waiting behind the message.
 func mayBlock(m *Item) bool {
 	switch m.State {
-	case stored.StateRetrying, stored.StateBlocked, stored.StatePending:
+	case outbox.StateRetrying, outbox.StateBlocked, outbox.StatePending:
 		return m.Key != "" && !pendingUnparked(*m)
 	}
 	return m.Holds
@@ -330,21 +331,21 @@ func (d discarded) add(m *Item) {
 		d[m.Shard][m.Route] = on
 	}
 	switch m.State {
-	case stored.StateFailed:
+	case outbox.StateFailed:
 		on.failed.Add(m.Seq, m.Seq)
-	case stored.StateRetrying:
+	case outbox.StateRetrying:
 		on.sendable.Add(m.Seq, m.Seq)
 		if m.Attempts > 0 {
 			on.rejected.Add(m.Seq, m.Seq)
 		}
-	case stored.StatePending, stored.StateBlocked, stored.StateScheduled:
+	case outbox.StatePending, outbox.StateBlocked, outbox.StateScheduled:
 		on.sendable.Add(m.Seq, m.Seq)
 	}
 }
 
 // report sets Counts.FailedElsewhere and FailedOn of the result.
 func (d discarded) report(result *Result) {
-	counts, failedOn := map[string]int64{}, map[string][]stored.State{}
+	counts, failedOn := map[string]int64{}, map[string][]outbox.State{}
 	for _, routes := range d {
 		failing := failingRoutes(routes)
 		for route, on := range routes {
@@ -380,12 +381,12 @@ func failingRoutes(routes map[string]*discardedOn) []string {
 }
 
 // failure returns the state of a message that has failed or was rejected. It is empty for any other.
-func (on *discardedOn) failure(seq int64) stored.State {
+func (on *discardedOn) failure(seq int64) outbox.State {
 	switch {
 	case on.failed.Has(seq):
-		return stored.StateFailed
+		return outbox.StateFailed
 	case on.rejected.Has(seq):
-		return stored.StateRetrying
+		return outbox.StateRetrying
 	}
 	return ""
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Order says where a retry puts a message that does not block its key. It is empty if no later message of
@@ -104,7 +105,7 @@ func (t turn) follows(m *Item) bool {
 
 // keepsPlace reports whether the later messages of the key wait for the message.
 func keepsPlace(m *Item) bool {
-	return m.Holds || m.Replay == 0 && (m.State == stored.StateRetrying || m.State == stored.StatePending)
+	return m.Holds || m.Replay == 0 && (m.State == outbox.StateRetrying || m.State == outbox.StatePending)
 }
 
 // checkOrder sets the Order of the messages that a retry sends at once.
@@ -222,9 +223,9 @@ func (l *laterMessages) read(ctx context.Context, store Store, tail int64) error
 		m := &w.Items[i]
 		key := l.keys[m.Key]
 		switch {
-		case m.State == stored.StateSent, m.Replay > 0:
+		case m.State == outbox.StateSent, m.Replay > 0:
 			key.sent.advance(m)
-		case keepsPlace(m), m.State == stored.StateBlocked, m.State == Unknown:
+		case keepsPlace(m), m.State == outbox.StateBlocked, m.State == Unknown:
 			key.unsent.advance(m)
 		default:
 			continue

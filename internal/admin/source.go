@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // source is what lists and actions go through: the messages on their routes, or the timers.
@@ -16,7 +16,7 @@ type source interface {
 	// preview sets Item.Preview.
 	preview(ctx context.Context, items []*Item, around string) error
 	// takes returns the states that the action accepts, or says why it accepts none.
-	takes(Action) ([]stored.State, error)
+	takes(Action) ([]outbox.State, error)
 	// begin returns what applies an action to the windows of a walk.
 	begin(*actionRun) change
 }
@@ -38,7 +38,7 @@ type (
 )
 
 // sourceOf returns the source that has items in these states.
-func (a *Admin) sourceOf(states ...stored.State) source {
+func (a *Admin) sourceOf(states ...outbox.State) source {
 	if slices.Contains(states, Timer) {
 		return timerSource{a}
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // StatusOptions limit the cost of a Status. The zero value of each field selects its default.
@@ -291,7 +291,7 @@ type RelayStatus struct {
 
 // StateCount counts the parked messages of one state.
 type StateCount struct {
-	State stored.State `json:"state"`
+	State outbox.State `json:"state"`
 	Count int64        `json:"count"`
 	// AtLeast means that there are more messages than Count says.
 	AtLeast bool `json:"at_least,omitempty"`
@@ -323,13 +323,13 @@ type StateCount struct {
 }
 
 // Count returns how many messages of a state are parked. atLeast means that there are more.
-func (r *RouteStatus) Count(s stored.State) (n int64, atLeast bool) {
+func (r *RouteStatus) Count(s outbox.State) (n int64, atLeast bool) {
 	c := r.parked(s)
 	return c.Count, c.AtLeast
 }
 
 // parked returns the count of a state. It is zero if no message has the state.
-func (r *RouteStatus) parked(s stored.State) StateCount {
+func (r *RouteStatus) parked(s outbox.State) StateCount {
 	for _, c := range r.Parked {
 		if c.State == s {
 			return c
@@ -340,25 +340,25 @@ func (r *RouteStatus) parked(s stored.State) StateCount {
 
 // rejected returns how many messages are retrying because their last attempt failed.
 func (r *RouteStatus) rejected() int64 {
-	c := r.parked(stored.StateRetrying)
+	c := r.parked(outbox.StateRetrying)
 	return c.Count - c.Queued - c.Snoozed
 }
 
 // backlog adds up the parts of Backlog.
 func (r *RouteStatus) backlog() int64 {
-	return r.Pending + r.parked(stored.StateRetrying).Count + r.parked(stored.StateBlocked).Count + r.parked(stored.StateScheduled).Due
+	return r.Pending + r.parked(outbox.StateRetrying).Count + r.parked(outbox.StateBlocked).Count + r.parked(outbox.StateScheduled).Due
 }
 
 // backlogCapped reports whether StatusOptions.CountUpTo has cut off a part of the backlog.
 func (r *RouteStatus) backlogCapped() bool {
-	return r.BacklogAtLeast || r.PendingAtLeast || r.parked(stored.StateRetrying).AtLeast || r.parked(stored.StateBlocked).AtLeast
+	return r.BacklogAtLeast || r.PendingAtLeast || r.parked(outbox.StateRetrying).AtLeast || r.parked(outbox.StateBlocked).AtLeast
 }
 
 // setBacklogs fills in the Backlog of each route.
 func (s *Status) setBacklogs(o StatusOptions) {
 	for i := range s.Routes {
 		r := &s.Routes[i]
-		scheduled := r.parked(stored.StateScheduled)
+		scheduled := r.parked(outbox.StateScheduled)
 		dueCapped := scheduled.AtLeast && scheduled.Due >= int64(o.Normal().CountUpTo)
 		r.Backlog = r.backlog()
 		r.BacklogAtLeast = r.backlogCapped() || dueCapped || !s.Knows(FigureParked)

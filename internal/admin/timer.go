@@ -10,9 +10,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Timer is the state of a timer: a message that waits outside the message tables until it is due. See
@@ -20,7 +20,7 @@ import (
 //
 // A Filter selects timers only if Timer is its only state. It cannot also have a Route, Places, a Cause
 // or Dropped. The only action on timers is Discard, which deletes a timer permanently.
-const Timer stored.State = "timer"
+const Timer outbox.State = "timer"
 
 func (f *Filter) selectsTimers() bool { return slices.Contains(f.States, Timer) }
 

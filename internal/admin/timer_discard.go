@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
+	"github.com/postrider/postrider/outbox"
 )
 
 // timerChanged says why a discard has left a timer alone.
@@ -47,11 +47,11 @@ func (f foundTimer) compareName(m *Item) int {
 	return cmp.Or(cmp.Compare(f.key, m.Key), cmp.Compare(kind.topic, m.Topic), cmp.Compare(kind.eventType, m.Type))
 }
 
-func (timerSource) takes(action Action) ([]stored.State, error) {
+func (timerSource) takes(action Action) ([]outbox.State, error) {
 	if action != Discard {
 		return nil, fmt.Errorf("%w: %s does not work on timers: they fire when they are due, and can only be discarded", ErrWrongState, action)
 	}
-	return []stored.State{Timer}, nil
+	return []outbox.State{Timer}, nil
 }
 
 // timerDiscard is the change of timers.

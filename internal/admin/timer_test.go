@@ -13,13 +13,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 )
 
-var onlyTimers = []stored.State{admin.Timer}
+var onlyTimers = []outbox.State{admin.Timer}
 
 type timerFixture struct {
 	*testing.T
@@ -161,7 +160,7 @@ func TestOnlyTheirStateSelectsTimers(t *testing.T) {
 	withTimers(t, func(f *timerFixture) {
 		ctx := f.Context()
 		id := f.schedule(outbox.Message{Topic: "t", Key: "k"})
-		for _, states := range [][]stored.State{nil, admin.Discard.Takes()} {
+		for _, states := range [][]outbox.State{nil, admin.Discard.Takes()} {
 			result, err := f.Act(ctx, admin.Request{Action: admin.Discard, Filter: admin.Filter{Key: new("k"), States: states}})
 			if err != nil || result.Matched > 0 {
 				f.Errorf("states %v: %+v, %v", states, result, err)
@@ -172,7 +171,7 @@ func TestOnlyTheirStateSelectsTimers(t *testing.T) {
 			f.Errorf("by ID: %v", err)
 		}
 		for want, filter := range map[string]admin.Filter{
-			"other states":            {States: []stored.State{admin.Timer, stored.StateFailed}},
+			"other states":            {States: []outbox.State{admin.Timer, outbox.StateFailed}},
 			"no route":                {States: onlyTimers, Route: "r"},
 			"no reference":            {States: onlyTimers, Places: []admin.Place{{Seq: 1}}},
 			"by cause":                {States: onlyTimers, Cause: "3f9a1c07be52"},

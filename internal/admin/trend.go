@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Trend says how the backlog of a route changes.
@@ -97,7 +97,7 @@ func (r *RouteStatus) refilledSince(before *RouteStatus) bool {
 		return true
 	}
 	// Without a replay, the backlog gains only new messages, scheduled ones, and those that an estimate has missed.
-	explained := r.numbered() - before.numbered() + before.parked(stored.StateScheduled).Count
+	explained := r.numbered() - before.numbered() + before.parked(outbox.StateScheduled).Count
 	if r.PendingEstimated+before.PendingEstimated > 0 {
 		explained += before.unread() + before.unsettled()
 	}
@@ -106,7 +106,7 @@ func (r *RouteStatus) refilledSince(before *RouteStatus) bool {
 
 // givenUp returns how many messages only an operator's retry would send.
 func (r *RouteStatus) givenUp() int64 {
-	return r.parked(stored.StateFailed).Count + r.parked(stored.StateExpired).Count + r.parked(stored.StateDiscarded).Count
+	return r.parked(outbox.StateFailed).Count + r.parked(outbox.StateExpired).Count + r.parked(outbox.StateDiscarded).Count
 }
 
 // numbered returns how many numbers the route's shards have given out.
@@ -161,8 +161,8 @@ func (r *RouteStatus) isWorkedOn(now time.Time) bool {
 	if !r.hasBacklog(now) || !r.sends() {
 		return false
 	}
-	oldest := max(Age(r.OldestPending, now), Age(r.OldestDue, now), Age(r.parked(stored.StateRetrying).QueuedAt, now))
-	blockedMove := r.parked(stored.StateBlocked).Count > 0 && (r.held() == 0 || r.rate() > 0)
+	oldest := max(Age(r.OldestPending, now), Age(r.OldestDue, now), Age(r.parked(outbox.StateRetrying).QueuedAt, now))
+	blockedMove := r.parked(outbox.StateBlocked).Count > 0 && (r.held() == 0 || r.rate() > 0)
 	return oldest >= backlogAge || blockedMove
 }
 
@@ -194,7 +194,7 @@ func (r *RouteStatus) trendSince(before *RouteStatus, passed time.Duration) *Tre
 	t := &Trend{PerSecond: math.Round(change/passed.Seconds()*100) / 100}
 	shrinksBySending := r.sends() && sent && change+ended < 0
 	oldestMoves := r.OldestPending.After(before.OldestPending) || !r.standsStill(before)
-	heldBefore := max(before.held(), before.parked(stored.StateBlocked).Count) // a first error adds all blocked ones
+	heldBefore := max(before.held(), before.parked(outbox.StateBlocked).Count) // a first error adds all blocked ones
 	mostIsHeld := 2*r.held() > r.backlog() && r.held() >= heldBefore
 	if shrinksBySending && oldestMoves && !mostIsHeld {
 		t.SecondsLeft = roughly(float64(r.backlog()) / -t.PerSecond)
@@ -205,7 +205,7 @@ func (r *RouteStatus) trendSince(before *RouteStatus, passed time.Duration) *Tre
 // ended returns how many parked messages are not part of the backlog.
 func (r *RouteStatus) ended() (n int64) {
 	for _, c := range r.Parked {
-		if c.State != stored.StateRetrying && c.State != stored.StateBlocked {
+		if c.State != outbox.StateRetrying && c.State != outbox.StateBlocked {
 			n += c.Count - c.Due
 		}
 	}
@@ -215,11 +215,11 @@ func (r *RouteStatus) ended() (n int64) {
 // held returns how much of the backlog waits for a later attempt or for an operator. If some messages are
 // retrying, that includes all blocked ones, because the counts do not say what each of them waits for.
 func (r *RouteStatus) held() int64 {
-	retrying := r.rejected() + r.parked(stored.StateRetrying).Snoozed
+	retrying := r.rejected() + r.parked(outbox.StateRetrying).Snoozed
 	if retrying == 0 {
 		return r.Held.Messages
 	}
-	return retrying + r.parked(stored.StateBlocked).Count
+	return retrying + r.parked(outbox.StateBlocked).Count
 }
 
 // mayHaveSent is false if each relay of the route reports that it has sent nothing since the earlier look.

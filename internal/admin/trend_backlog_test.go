@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // parkedLook is a look at a route that has read all its messages. Its relay has sent the given number.
@@ -19,12 +19,12 @@ func parkedLook(seconds int, sent uint64, pending int64, parked ...admin.StateCo
 	})
 }
 
-func parkedAs(state stored.State, n int64) admin.StateCount {
+func parkedAs(state outbox.State, n int64) admin.StateCount {
 	return admin.StateCount{State: state, Count: n, Oldest: noon.Add(-time.Hour)}
 }
 
 func TestTrendsFollowTheWholeBacklog(t *testing.T) {
-	const blocked, retrying, failed = stored.StateBlocked, stored.StateRetrying, stored.StateFailed
+	const blocked, retrying, failed = outbox.StateBlocked, outbox.StateRetrying, outbox.StateFailed
 	capped := parkedAs(blocked, 100)
 	capped.AtLeast = true
 	estimated := func(s *admin.Status) *admin.Status {
@@ -44,7 +44,7 @@ func TestTrendsFollowTheWholeBacklog(t *testing.T) {
 		"messages are rejected":    {start, parkedLook(10, 0, 100, parkedAs(retrying, 400)), &admin.Trend{}},
 		"messages fail":            {start, parkedLook(10, 0, 400, parkedAs(failed, 100)), &admin.Trend{PerSecond: -10}},
 		"fail without a report":    {start, withoutTraffic(parkedLook(10, 0, 400, parkedAs(failed, 100))), &admin.Trend{PerSecond: -10}},
-		"messages expire":          {start, parkedLook(10, 0, 400, parkedAs(stored.StateExpired, 100)), &admin.Trend{PerSecond: -10}},
+		"messages expire":          {start, parkedLook(10, 0, 400, parkedAs(outbox.StateExpired, 100)), &admin.Trend{PerSecond: -10}},
 		"a count is capped":        {start, parkedLook(10, 0, 50, capped), nil},
 		"an estimate was too high": {estimated(parkedLook(0, 0, 500)), parkedLook(10, 0, 50, parkedAs(blocked, 400)), &admin.Trend{}},
 		"blocked messages are sent": {
@@ -64,7 +64,7 @@ func TestTrendsFollowTheWholeBacklog(t *testing.T) {
 
 func TestParkedMessagesGetASecondLookOnlyIfTheyMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		blocked, rejected := parkedAs(stored.StateBlocked, 500), parkedAs(stored.StateRetrying, 1)
+		blocked, rejected := parkedAs(outbox.StateBlocked, 500), parkedAs(outbox.StateRetrying, 1)
 		for want, parked := range map[bool][]admin.StateCount{true: {blocked}, false: {rejected, blocked}} {
 			store := draining{began: time.Now(), edit: func(r *admin.RouteStatus) { *r = parkedLook(0, 0, 0, parked...).Routes[0] }}
 			_, err := admin.New(store).StatusWithTrends(t.Context(), admin.StatusOptions{})

@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestATrendDoesNotSpanARetryOrReplay(t *testing.T) {
-	const retrying, failed = stored.StateRetrying, stored.StateFailed
+	const retrying, failed = outbox.StateRetrying, outbox.StateFailed
 	for name, looks := range map[string][3]*admin.Status{
 		"a retry": {
 			parkedLook(0, 0, 0, parkedAs(failed, 5000)), parkedLook(10, 0, 0, parkedAs(retrying, 5000)), parkedLook(15, 1000, 0, parkedAs(retrying, 4000)),

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // NoRoute is the state of a message that is unrouted: no route has matched it, or a route that is
@@ -18,7 +18,7 @@ import (
 // If Filter.States names NoRoute and Filter.Route is empty, each such message appears once, with an
 // empty Route, after those of all routes. Otherwise it appears on the routes that match its topic or
 // are responsible for it.
-const NoRoute stored.State = "unrouted"
+const NoRoute outbox.State = "unrouted"
 
 // UnroutedReader reads the messages that belong to no route.
 type UnroutedReader interface {
@@ -29,7 +29,7 @@ type UnroutedReader interface {
 
 // withoutRoute reports whether the filter selects messages with an empty Route.
 func (f *Filter) withoutRoute() bool {
-	return f.Route == "" && (slices.Contains(f.States, NoRoute) || f.Only(stored.StateDiscarded))
+	return f.Route == "" && (slices.Contains(f.States, NoRoute) || f.Only(outbox.StateDiscarded))
 }
 
 // selectUnrouted adapts the filter to what the action can do with unrouted messages.
@@ -93,7 +93,7 @@ func (a *Admin) scanStore(ctx context.Context, s Scan) (Window, error) {
 	s.Filter.States = slices.Compact(slices.Sorted(slices.Values(s.Filter.States))) // a store may scan once per entry
 	if s.Route != "" {
 		if s.Filter.withoutRoute() {
-			s.Filter.States = slices.DeleteFunc(slices.Clone(s.Filter.States), func(s stored.State) bool { return s == NoRoute })
+			s.Filter.States = slices.DeleteFunc(slices.Clone(s.Filter.States), func(s outbox.State) bool { return s == NoRoute })
 		}
 		return a.store.Scan(ctx, s)
 	}

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Failure says why a message is given up. A call that has one runs the give-up function in place of the handler, with the
 // same inbox record. It is safe for concurrent use.
 type Failure struct {
-	State stored.State // that the message would get otherwise: failed or expired
+	State outbox.State // that the message would get otherwise: failed or expired
 	Error string
 
 	reached atomic.Bool
@@ -19,12 +19,12 @@ type Failure struct {
 
 // NewFailure returns the Failure of a message whose last error is err.
 func NewFailure(err error) *Failure {
-	return &Failure{State: stored.StateFailed, Error: clean.ErrorText(err)}
+	return &Failure{State: outbox.StateFailed, Error: clean.ErrorText(err)}
 }
 
 // NewExpiry returns the Failure of a message that has expired.
 func NewExpiry() *Failure {
-	return &Failure{State: stored.StateExpired, Error: "the message expired before it was handled"}
+	return &Failure{State: outbox.StateExpired, Error: "the message expired before it was handled"}
 }
 
 // Followed returns the error of a message whose last attempt has failed with err. f is nil unless that was the give-up

@@ -13,7 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/backlog"
 	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // parkedOfStateSQL selects the parked messages p that have the state s.state, on one shard of one
@@ -170,7 +170,7 @@ func (r *statusReader) retrying(row pgx.CollectableRow) error {
 		return err
 	}
 	s.QueuedAt = valueOrZero(queuedAt)
-	if c := statecount.Of(r.route(name), stored.StateRetrying); c != nil {
+	if c := statecount.Of(r.route(name), outbox.StateRetrying); c != nil {
 		s.AddTo(c)
 	}
 	return nil
@@ -182,7 +182,7 @@ func (r *statusReader) expired(row pgx.CollectableRow) error {
 	if err := row.Scan(&name, &s.Recent, &s.LastAt); err != nil {
 		return err
 	}
-	if c := statecount.Of(r.route(name), stored.StateExpired); c != nil {
+	if c := statecount.Of(r.route(name), outbox.StateExpired); c != nil {
 		s.AddTo(c)
 	}
 	return nil
@@ -207,7 +207,7 @@ func (r *statusReader) scheduledDue(row pgx.CollectableRow) error {
 	if err := row.Scan(&name, &due); err != nil {
 		return err
 	}
-	if c := statecount.Of(r.route(name), stored.StateScheduled); c != nil {
+	if c := statecount.Of(r.route(name), outbox.StateScheduled); c != nil {
 		c.Due += due
 	}
 	return nil
@@ -217,7 +217,7 @@ func (r *statusReader) scheduledDue(row pgx.CollectableRow) error {
 func (r *statusReader) routesHidingErrors() (names []string) {
 	for i := range r.status.Routes {
 		route := &r.status.Routes[i]
-		if c := statecount.Of(route, stored.StateRetrying); c != nil && statecount.HidesErrors(c) {
+		if c := statecount.Of(route, outbox.StateRetrying); c != nil && statecount.HidesErrors(c) {
 			names = append(names, route.Name)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // failed makes a store of two shards with so many failed messages, and none of another
@@ -57,7 +57,7 @@ func TestStatusReadsFewOfManyFailedMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := status.Routes[0]
-	if n, more := r.Count(stored.StateFailed); n != 200 || !more || r.LastError != "refused" || status.Unknown != nil {
+	if n, more := r.Count(outbox.StateFailed); n != 200 || !more || r.LastError != "refused" || status.Unknown != nil {
 		t.Errorf("%d failed, more %v, last error %q, unknown %v", n, more, r.LastError, status.Unknown)
 	}
 	checked := 0

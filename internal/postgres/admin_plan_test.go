@@ -16,9 +16,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // statements collects what is sent, with its arguments.
@@ -119,9 +119,9 @@ func TestOperatorsStatementsAreBounded(t *testing.T) {
 	}
 	var one admin.Item
 	for _, f := range []admin.Filter{
-		{}, {States: []stored.State{stored.StateFailed}}, {States: []stored.State{stored.StateBlocked, stored.StateRetrying}, Topic: "t17"},
-		{States: []stored.State{stored.StatePending}, Key: new("none")}, {States: []stored.State{stored.StateSent}, Type: "none"},
-		{Since: status.At.Add(-time.Hour)}, {States: []stored.State{stored.StateDiscarded}},
+		{}, {States: []outbox.State{outbox.StateFailed}}, {States: []outbox.State{outbox.StateBlocked, outbox.StateRetrying}, Topic: "t17"},
+		{States: []outbox.State{outbox.StatePending}, Key: new("none")}, {States: []outbox.State{outbox.StateSent}, Type: "none"},
+		{Since: status.At.Add(-time.Hour)}, {States: []outbox.State{outbox.StateDiscarded}},
 	} {
 		for shard := range 2 {
 			for _, after := range []int64{0, int64(rows / 8)} {
@@ -240,7 +240,7 @@ func TestTheViewAgreesWithTheLists(t *testing.T) {
 		t.Fatal(err)
 	}
 	var listed []string
-	states := map[stored.State]int{}
+	states := map[outbox.State]int{}
 	q := admin.Query{Limit: 977}
 	for {
 		page, err := admin.New(postgres.NewAdmin(pool, "")).List(t.Context(), q)
@@ -260,7 +260,7 @@ func TestTheViewAgreesWithTheLists(t *testing.T) {
 			t.Fatalf("the view has %d messages, the list %d; number %d: %q, %q", len(viewed), len(listed), i, viewed[min(i, len(viewed)-1)], listed[min(i, len(listed)-1)])
 		}
 	}
-	for _, s := range []stored.State{stored.StateSent, stored.StatePending, stored.StateFailed, stored.StateRetrying, stored.StateBlocked, admin.Unknown} {
+	for _, s := range []outbox.State{outbox.StateSent, outbox.StatePending, outbox.StateFailed, outbox.StateRetrying, outbox.StateBlocked, admin.Unknown} {
 		if states[s] == 0 {
 			t.Errorf("no message is %s: %v", s, states)
 		}

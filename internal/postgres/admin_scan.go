@@ -10,8 +10,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/unrouted"
+	"github.com/postrider/postrider/outbox"
 )
 
 // scanParkedSQL and scanLogSQL look at up to $5 numbers, after $3 and up to $4. They return
@@ -158,7 +158,7 @@ func scanItem(row pgx.Row, looked *int) (item *admin.Item, last int64, err error
 	item = &admin.Item{
 		ID: *id, Topic: *topic, Key: *key, Type: *typ, CreatedAt: *created, NotBefore: valueOrZero(notBefore), Expires: valueOrZero(expires),
 		Standing: admin.Standing{
-			State: stored.State(*state), Attempts: *attempts, Error: *reason, DueAt: valueOrZero(due), ChangedAt: valueOrZero(changed),
+			State: outbox.State(*state), Attempts: *attempts, Error: *reason, DueAt: valueOrZero(due), ChangedAt: valueOrZero(changed),
 			Holds: *holds, Replay: *replay, Class: *class,
 		},
 	}
@@ -189,7 +189,7 @@ func (a *Admin) bounds(ctx context.Context, tx pgx.Tx, s admin.Scan) (from, to i
 	switch f := &s.Filter; {
 	case f.ParkedOnly():
 		return from, to, nil
-	case f.Only(stored.StatePending):
+	case f.Only(outbox.StatePending):
 		low := int64(0)
 		if err := raise(belowPendingSQL, &low); err != nil {
 			return 0, 0, err
@@ -244,7 +244,7 @@ func (a *Admin) numberAt(ctx context.Context, tx pgx.Tx, shard int, at time.Time
 	return low, nil
 }
 
-func statesOrNull(states []stored.State) []string {
+func statesOrNull(states []outbox.State) []string {
 	var all []string
 	for _, s := range states {
 		all = append(all, string(s))
@@ -285,7 +285,7 @@ func (a *Admin) scanStates(ctx context.Context, tx pgx.Tx, s admin.Scan, from, t
 	statement, listed, window, wide := scanLogSQL, []string{}, coverage.Range{from + 1, to}, s
 	if l.Cursor == nil || !l.Cursor.Plain().Contains(window) {
 		if wide.Limit = s.Look + 1; len(s.Filter.States) > 0 {
-			wide.Filter.States = append(slices.Clone(s.Filter.States), stored.StateSent, stored.StatePending)
+			wide.Filter.States = append(slices.Clone(s.Filter.States), outbox.StateSent, outbox.StatePending)
 		}
 	}
 	if l.Cursor != nil {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // relayPool returns a pool with the settings of a relay, on a store with 10 failed messages.
@@ -49,7 +49,7 @@ func TestASlowFigureCostsARelayOnlyThatFigure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, _ := status.Route("orders").Count(stored.StateFailed); n != 10 || !slices.Contains(status.Unknown, admin.FigureOldestPending) {
+	if n, _ := status.Route("orders").Count(outbox.StateFailed); n != 10 || !slices.Contains(status.Unknown, admin.FigureOldestPending) {
 		t.Errorf("%d failed, unknown %v", n, status.Unknown)
 	}
 
@@ -97,7 +97,7 @@ func TestStatusKeepsTheFiguresReadBeforeItsDeadline(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, _ := status.Route("orders").Count(stored.StateFailed); n != 10 || status.Knows(admin.FigureLastError) || status.Knows(admin.FigureUnrouted) {
+	if n, _ := status.Route("orders").Count(outbox.StateFailed); n != 10 || status.Knows(admin.FigureLastError) || status.Knows(admin.FigureUnrouted) {
 		t.Errorf("%d failed, unknown %v", n, status.Unknown)
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/postrider/postrider/internal/storage/backlog"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timerstatus"
 	"github.com/postrider/postrider/internal/storage/unrouted"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -251,7 +251,7 @@ func (r *statusReader) count(row pgx.CollectableRow) error {
 	}
 	c.Oldest = valueOrZero(oldest)
 	route := r.route(name)
-	if c.State == stored.StatePending { // the route has read it and put it back untried
+	if c.State == outbox.StatePending { // the route has read it and put it back untried
 		route.Pending, route.PendingAtLeast = route.Pending+c.Count, c.AtLeast
 		if route.OldestPending.IsZero() || c.Oldest.Before(route.OldestPending) {
 			route.OldestPending = c.Oldest

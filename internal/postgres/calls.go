@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // This file keeps the calls that outlive a lease. Its statements need no proof of the history, because no other message
@@ -96,7 +97,7 @@ func (c *Cursor) EndCalls(ctx context.Context, marker string, outcomes []storage
 	for i := range outcomes {
 		o := &outcomes[i]
 		all = append(all, o.Delivery.Seq)
-		if o.State == stored.StateSent {
+		if o.State == outbox.StateSent {
 			sent = append(sent, o.Delivery.Seq)
 			continue
 		}

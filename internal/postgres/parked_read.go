@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/dueorder"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -181,9 +182,9 @@ func (p *DuePage) scan(rows pgx.Rows, q *DueQuery) error {
 }
 
 func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz, turn *int) (storage.Delivery, error) {
-	d := storage.Delivery{Parked: true, State: stored.StatePending}
+	d := storage.Delivery{Parked: true, State: outbox.StatePending}
 	m := &d.Message
-	var state stored.State
+	var state outbox.State
 	var closes, expired bool
 	var gone *bool
 	var n Nullables
@@ -199,22 +200,22 @@ func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz, turn *int) (storage.
 	if d.Arrival < 0 && m.Replay != 0 {
 		d.Arrival += replayOffset
 	}
-	d.Retried = state == stored.StateRetrying && d.Attempts == 0
+	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
 	switch {
 	case closes:
 		d.Place = storage.PlaceKept
-	case state != stored.StateScheduled:
+	case state != outbox.StateScheduled:
 		d.Place = storage.PlaceNone
 	}
 	switch {
 	case d.Error == stored.CallSucceeded:
-		d.State = stored.StateSent
-	case state == stored.StateDiscarded || state == stored.StateFailed:
-		d.State, d.Released = state, state == stored.StateFailed
+		d.State = outbox.StateSent
+	case state == outbox.StateDiscarded || state == outbox.StateFailed:
+		d.State, d.Released = state, state == outbox.StateFailed
 	case *gone:
-		d.State, d.Error = stored.StateFailed, goneFromLogText
+		d.State, d.Error = outbox.StateFailed, goneFromLogText
 	case expired:
-		d.State = stored.StateExpired
+		d.State = outbox.StateExpired
 	}
 	return d, nil
 }

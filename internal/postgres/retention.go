@@ -12,8 +12,8 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/sweep"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -304,7 +304,7 @@ func (c *Cleaner) cleanParked(ctx context.Context, keep storage.Retention) (dele
 }
 
 func (c *Cleaner) parkedLines(ctx context.Context, keep storage.Retention) ([]sweep.Line, error) {
-	return sweep.Lines(keep, func(state stored.State) ([]sweep.Line, error) {
+	return sweep.Lines(keep, func(state outbox.State) ([]sweep.Line, error) {
 		rows, err := c.db.Query(ctx, c.schema.SQL(parkedLinesSQL), string(state))
 		if err != nil {
 			return nil, err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage/headers"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -78,17 +77,17 @@ func (d *LogDecoder) Decode(values [][]byte, m *outbox.Message) (seq int64, err 
 // StateAt returns the state of a new message (expired, scheduled or pending) at the time now, by
 // the server's clock. If m.CreatedAt is later than now, StateAt sets it to now. The relay relies on
 // that.
-func StateAt(now time.Time, m *outbox.Message) stored.State {
+func StateAt(now time.Time, m *outbox.Message) outbox.State {
 	if m.CreatedAt.After(now) {
 		m.CreatedAt = now
 	}
 	switch {
 	case !m.Expires.IsZero() && !m.Expires.After(now):
-		return stored.StateExpired
+		return outbox.StateExpired
 	case m.NotBefore.After(now):
-		return stored.StateScheduled
+		return outbox.StateScheduled
 	default:
-		return stored.StatePending
+		return outbox.StatePending
 	}
 }
 

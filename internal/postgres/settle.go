@@ -13,7 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/prove/planted"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // A settle that saves only progress commits asynchronously. One that parks messages commits as the server's
@@ -246,9 +246,9 @@ func parkedChangesOf(outcomes []storage.Outcome, hold bool) *parkedChanges {
 		o := &outcomes[i]
 		d := &o.Delivery
 		switch {
-		case o.Returned(), o.State == stored.StateSent && !d.Parked:
+		case o.Returned(), o.State == outbox.StateSent && !d.Parked:
 			continue
-		case o.State == stored.StateSent:
+		case o.State == outbox.StateSent:
 			p.sent = append(p.sent, d.Seq)
 		case d.Parked:
 			p.fromParked.add(o, hold)
@@ -259,7 +259,7 @@ func parkedChangesOf(outcomes []storage.Outcome, hold bool) *parkedChanges {
 		if key == "" {
 			continue
 		}
-		waits := o.State == stored.StateBlocked || o.State == stored.StatePending
+		waits := o.State == outbox.StateBlocked || o.State == outbox.StatePending
 		if waits && d.Place == storage.PlaceNext {
 			p.newlyBlocked, p.scheduledBlocked = append(p.newlyBlocked, d.Seq), p.scheduledBlocked || d.Parked
 		}
@@ -267,7 +267,7 @@ func parkedChangesOf(outcomes []storage.Outcome, hold bool) *parkedChanges {
 			touched[key] = true
 			p.touchedKeys = append(p.touchedKeys, key)
 		}
-		if o.Closes(hold) && o.State != stored.StateBlocked && !refused[key] {
+		if o.Closes(hold) && o.State != outbox.StateBlocked && !refused[key] {
 			refused[key] = true
 			p.refusedKeys = append(p.refusedKeys, key)
 		}

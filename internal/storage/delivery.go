@@ -43,7 +43,7 @@ type Delivery struct {
 	//   - StateFailed if the message cannot be read; Error says why
 	//   - StateDiscarded, or StateFailed with Released, if an operator changed the message
 	//   - StateSent if its call succeeded after an earlier lease was released
-	State stored.State
+	State outbox.State
 	// Parked means that the message comes from the parked messages, not from the message table.
 	Parked bool
 	// Again means that the message was due, or had been read, before this lease was taken.
@@ -70,12 +70,12 @@ type Delivery struct {
 // Changed reports whether an operator has already settled the message. In that case the
 // lease only needs to learn of it.
 func (d *Delivery) Changed() bool {
-	return (d.Parked && d.State == stored.StateDiscarded) || d.Released
+	return (d.Parked && d.State == outbox.StateDiscarded) || d.Released
 }
 
 // WasInterrupted reports whether a call with the message has outlived an earlier lease, and recorded no result.
 func (d *Delivery) WasInterrupted() bool {
-	return d.State != stored.StateSent && (stored.IsLeftCall(d.Error) || strings.HasPrefix(d.Error, stored.UnleasedCall))
+	return d.State != outbox.StateSent && (stored.IsLeftCall(d.Error) || strings.HasPrefix(d.Error, stored.UnleasedCall))
 }
 
 // Outcome is the outcome of a delivery.
@@ -96,7 +96,7 @@ type Outcome struct {
 	//
 	// If an operator discarded the message while it was in flight, it stays discarded,
 	// unless State is Sent.
-	State stored.State
+	State outbox.State
 	// Kept marks an interim outcome: the message stays in flight, and another outcome follows. The
 	// Delivery of that outcome is Parked. If the lease ends before it, this outcome counts. Kept
 	// is allowed with Retrying, and with Pending that has a RetryAfter.
@@ -119,16 +119,16 @@ type Outcome struct {
 
 // Returned reports whether the outcome only returns the message to the store. In that case
 // nothing is recorded.
-func (o *Outcome) Returned() bool { return o.State == stored.StatePending && o.RetryAfter <= 0 }
+func (o *Outcome) Returned() bool { return o.State == outbox.StatePending && o.RetryAfter <= 0 }
 
 // ComesAgain reports whether the message is delivered again without an operator, after an attempt or a wait.
 func (o *Outcome) ComesAgain() bool {
-	return o.State == stored.StatePending || o.State == stored.StateRetrying || o.State == stored.StateBlocked
+	return o.State == outbox.StatePending || o.State == outbox.StateRetrying || o.State == outbox.StateBlocked
 }
 
 // Parks reports whether the outcome parks a message that came from the message table.
 func (o *Outcome) Parks() bool {
-	return !o.Delivery.Parked && o.State != stored.StateSent && !o.Returned()
+	return !o.Delivery.Parked && o.State != outbox.StateSent && !o.Returned()
 }
 
 // Closes reports whether later messages of the key must wait once the outcome is recorded. hold
@@ -139,11 +139,11 @@ func (o *Outcome) Closes(hold bool) bool {
 		return false
 	}
 	switch o.State {
-	case stored.StateRetrying, stored.StateBlocked:
+	case outbox.StateRetrying, outbox.StateBlocked:
 		return true
-	case stored.StatePending:
+	case outbox.StatePending:
 		return !o.Returned() && !o.Overtaken
-	case stored.StateFailed:
+	case outbox.StateFailed:
 		return hold && !d.Released && !schedules.IsRun(&d.Message)
 	default:
 		return false

@@ -81,7 +81,7 @@ type Lease interface {
 	LimitParked(messages, calls int)
 	// HadParked returns false only if no message was parked when the lease was taken. It does no I/O.
 	HadParked() bool
-	// ListParked returns up to limit parked messages of an stored.State whose numbers follow after, in the
+	// ListParked returns up to limit parked messages of an outbox.State whose numbers follow after, in the
 	// order of their numbers. It only reads, and may run at the same time as the other methods.
 	ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error)
 	// Recall makes the messages with the given sequence numbers due immediately, if they are

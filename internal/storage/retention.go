@@ -3,7 +3,7 @@ package storage
 import (
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Cleaned is the result of one call of Clean.
@@ -25,16 +25,16 @@ type Retention struct {
 
 // Of returns how long a parked message is kept in the given final state: failed, expired or
 // discarded.
-func (r Retention) Of(state stored.State) time.Duration {
-	if state == stored.StateFailed {
+func (r Retention) Of(state outbox.State) time.Duration {
+	if state == outbox.StateFailed {
 		return r.Failed
 	}
 	return r.Sent
 }
 
 // Ends returns the final states that have a finite retention.
-func (r Retention) Ends() (states []stored.State) {
-	for _, state := range []stored.State{stored.StateFailed, stored.StateExpired, stored.StateDiscarded} {
+func (r Retention) Ends() (states []outbox.State) {
+	for _, state := range []outbox.State{outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded} {
 		if r.Of(state) >= 0 {
 			states = append(states, state)
 		}

@@ -17,9 +17,9 @@ import (
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -64,7 +64,7 @@ func (r *leaseRig) acquire(route string) storage.Lease {
 }
 
 // settleAs receives n messages, and settles them all with one state.
-func (r *leaseRig) settleAs(lease storage.Lease, n int, state stored.State) error {
+func (r *leaseRig) settleAs(lease storage.Lease, n int, state outbox.State) error {
 	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Minute)
 	defer cancel()
 	var outcomes []storage.Outcome
@@ -89,7 +89,7 @@ func TestLeasesDoNotDeadlockEachOther(t *testing.T) {
 			lease := r.acquire(fmt.Sprint("route", route))
 			routes.Go(func() {
 				for range rounds {
-					for _, state := range []stored.State{stored.StateBlocked, stored.StateRetrying, stored.StateSent} {
+					for _, state := range []outbox.State{outbox.StateBlocked, outbox.StateRetrying, outbox.StateSent} {
 						if err := r.settleAs(lease, 3, state); err != nil {
 							t.Error(err)
 							return
@@ -113,7 +113,7 @@ func TestWorkDoesNotGrowWithParkedMessages(t *testing.T) {
 		const parked = 5000
 		lease := r.acquire("route")
 		r.enqueue(parked, "'busy'")
-		r.check(r.settleAs(lease, parked, stored.StateSent))
+		r.check(r.settleAs(lease, parked, outbox.StateSent))
 		r.exec(`INSERT INTO postrider_parked (route, shard, seq, "key", state, closes, attempts, error, changed_at)
 			SELECT 'route', 0, seq, 'busy', if(seq % 2, 'failed', 'blocked'), seq % 2 = 0, 0, '', 0 FROM postrider_log_0`)
 		scanned := func() (sum int) {
@@ -134,7 +134,7 @@ func TestWorkDoesNotGrowWithParkedMessages(t *testing.T) {
 			}
 		}
 		r.enqueue(1, "'other'")
-		for _, state := range []stored.State{stored.StateBlocked, stored.StateRetrying, stored.StateSent} {
+		for _, state := range []outbox.State{outbox.StateBlocked, outbox.StateRetrying, outbox.StateSent} {
 			cheap(string(state), func() error { return r.settleAs(lease, 1, state) })
 		}
 		cheap("status", func() error {
@@ -156,7 +156,7 @@ func TestWorkDoesNotGrowWithParkedMessages(t *testing.T) {
 			// No settle announces this message, and it is not due soon. So only the idle poll finds it.
 			r.exec(`UPDATE postrider_parked SET state = 'retrying', due = 1e6 * (unix_timestamp(now(6)) + 3)
 				WHERE route = 'route' AND shard = 0 AND seq = 1`)
-			return r.settleAs(lease, 1, stored.StateFailed)
+			return r.settleAs(lease, 1, outbox.StateFailed)
 		})
 		cheap("replay", func() error {
 			_, err := r.store.Admin().Change(t.Context(), admin.Operation{Action: admin.Replay, Route: "route", Seqs: []int64{parked + 1}}, &admin.Entry{})
@@ -170,7 +170,7 @@ func TestActionsCheckTheMessagesID(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		r := newLeaseRig(t, mysqltest.Database(t, f))
 		r.enqueue(1, "'k'")
-		r.check(r.settleAs(r.acquire("route"), 1, stored.StateFailed))
+		r.check(r.settleAs(r.acquire("route"), 1, outbox.StateFailed))
 		op := admin.Operation{Action: admin.Discard, Route: "route", Seqs: []int64{1}, IDs: []uuid.UUID{uuid.New()}}
 		if changed, err := r.store.Admin().Change(t.Context(), op, &admin.Entry{}); len(changed) > 0 || err != nil {
 			t.Errorf("discarded %v, %v", changed, err)
@@ -193,7 +193,7 @@ func TestErasedMessagesStayErased(t *testing.T) {
 		r.check(err)
 		lease := r.acquire("route")
 		r.enqueue(4, "'secret'")
-		for _, state := range []stored.State{stored.StateSent, stored.StateFailed, stored.StateBlocked} {
+		for _, state := range []outbox.State{outbox.StateSent, outbox.StateFailed, outbox.StateBlocked} {
 			r.check(r.settleAs(lease, 1, state))
 		}
 		r.check(lease.Close(ctx))
@@ -209,10 +209,10 @@ func TestErasedMessagesStayErased(t *testing.T) {
 		r.check(r.store.Report(ctx, "test", report))
 		lease = r.acquire("route")
 		got, err := lease.Receive(ctx, 4)
-		if err != nil || len(got) != 1 || got[0].State != stored.StateExpired {
+		if err != nil || len(got) != 1 || got[0].State != outbox.StateExpired {
 			t.Fatalf("received %+v, %v", got, err)
 		}
-		r.check(lease.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: stored.StateExpired}}))
+		r.check(lease.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: outbox.StateExpired}}))
 		for _, action := range []admin.Action{admin.Retry, admin.Replay, admin.Discard} {
 			op := admin.Operation{Action: action, Route: "route", Seqs: []int64{1, 2, 3, 4}}
 			if changed, err := r.store.Admin().Change(ctx, op, &admin.Entry{}); len(changed) > 0 || err != nil {
@@ -234,7 +234,7 @@ func TestMessagesThatGetNoNumber(t *testing.T) {
 		r := newLeaseRig(t, mysqltest.Database(t, f))
 		r.exec(`CREATE TRIGGER refuse BEFORE DELETE ON postrider_outbox FOR EACH ROW SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'refused by the test'`)
 		r.enqueue(3, "'k'")
-		if err := r.settleAs(r.acquire("route"), 1, stored.StateSent); err == nil || !strings.Contains(err.Error(), "refused by the test") {
+		if err := r.settleAs(r.acquire("route"), 1, outbox.StateSent); err == nil || !strings.Contains(err.Error(), "refused by the test") {
 			t.Errorf("the lease says: %v", err)
 		}
 		s, err := r.store.Admin().Status(t.Context(), admin.StatusOptions{})
@@ -251,7 +251,7 @@ func TestLeaseEndsIfItsCursorWentBack(t *testing.T) {
 		r := newLeaseRig(t, mysqltest.Database(t, f))
 		lease := r.acquire("route")
 		r.enqueue(2, "'k'")
-		r.check(r.settleAs(lease, 2, stored.StateSent))
+		r.check(r.settleAs(lease, 2, outbox.StateSent))
 		r.exec(`UPDATE postrider_cursor SET pos = 1`)
 		if err := lease.Settle(t.Context(), nil); !errors.Is(err, storage.ErrFenced) {
 			t.Errorf("settle: %v", err)
@@ -279,14 +279,14 @@ func TestCursorAheadOfTheMessages(t *testing.T) {
 		r := newLeaseRig(t, mysqltest.Database(t, f))
 		lease := r.acquire("route")
 		r.enqueue(2, "'k'")
-		r.check(r.settleAs(lease, 1, stored.StateFailed))
+		r.check(r.settleAs(lease, 1, outbox.StateFailed))
 		r.exec(`UPDATE postrider_cursor SET pos = 100`)
 		_, err := r.store.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
 		if err == nil || !strings.Contains(err.Error(), "has repaired this") {
 			t.Fatalf("acquire: %v", err)
 		}
 		r.enqueue(1, "'k'")
-		r.check(r.settleAs(r.acquire("route"), 2, stored.StateSent))
+		r.check(r.settleAs(r.acquire("route"), 2, outbox.StateSent))
 	})
 }
 

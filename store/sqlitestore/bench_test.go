@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -73,7 +72,7 @@ func BenchmarkDrain(b *testing.B) {
 		}
 		outcomes := make([]storage.Outcome, len(got))
 		for i, d := range got {
-			outcomes[i] = storage.Outcome{Delivery: d, State: stored.StateSent, Attempts: 1}
+			outcomes[i] = storage.Outcome{Delivery: d, State: outbox.StateSent, Attempts: 1}
 		}
 		if err := lease.Settle(b.Context(), outcomes); err != nil {
 			b.Fatal(err)
@@ -99,7 +98,7 @@ func BenchmarkPark(b *testing.B) {
 		b.StopTimer()
 		enqueueTx(b, s.DB(), outbox.NewWriter(sqlitestore.SQL{}), msgs)
 		b.StartTimer()
-		for attempt, state := range []stored.State{stored.StateRetrying, stored.StateRetrying, stored.StateSent} {
+		for attempt, state := range []outbox.State{outbox.StateRetrying, outbox.StateRetrying, outbox.StateSent} {
 			var outcomes []storage.Outcome
 			for len(outcomes) < len(msgs) {
 				got, err := lease.Receive(b.Context(), len(msgs))

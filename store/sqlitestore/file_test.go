@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -27,7 +26,7 @@ func restored(t *testing.T, replace func(backup, path string)) (s *sqlitestore.S
 	got := receive(t, lease, "one", "two")
 	exec1(t, s.DB(), `VACUUM INTO '`+backup+`'`)
 	enqueue(t, s.DB(), "lost with the file")
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	replace(backup, path)

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -64,7 +64,7 @@ func TestGarbageIsRefused(t *testing.T) {
 	enqueue(t, s.DB(), "a")
 	lease := acquire(t, s)
 	got := receive(t, lease, "a")
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateFailed, Error: "no"}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateFailed, Error: "no"}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, garbage := range []string{

@@ -8,7 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -27,7 +27,7 @@ func startingNow(t *testing.T) (*sqlitestore.Store, string, storage.Claim, stora
 	}
 	enqueue(t, s.DB(), "sent", "in hand")
 	got := receive(t, lease, "sent", "in hand")
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	enqueue(t, s.DB(), "not read")
@@ -97,7 +97,7 @@ func TestAnotherProcessSkipsNothingAfterADeletedCursor(t *testing.T) {
 	s, path, now, lease := startingNow(t)
 	fail := func(d storage.Delivery) {
 		t.Helper()
-		if err := errors.Join(lease.Settle(t.Context(), []storage.Outcome{{Delivery: d, State: stored.StateFailed}}), lease.Close(t.Context())); err != nil {
+		if err := errors.Join(lease.Settle(t.Context(), []storage.Outcome{{Delivery: d, State: outbox.StateFailed}}), lease.Close(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 	}

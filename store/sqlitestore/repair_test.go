@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -21,20 +21,20 @@ import (
 func TestNoRepairLosesAMessage(t *testing.T) {
 	const (
 		reset    = `DELETE FROM postrider_log_0; DELETE FROM sqlite_sequence`
-		sent     = stored.StateSent
-		retrying = stored.StateRetrying
-		blocked  = stored.StateBlocked
+		sent     = outbox.StateSent
+		retrying = outbox.StateRetrying
+		blocked  = outbox.StateBlocked
 	)
 	for _, test := range []struct {
 		name, sql   string
-		b, c        stored.State // of the old messages a, b, c and d, the others were sent
+		b, c        outbox.State // of the old messages a, b, c and d, the others were sent
 		want, other string       // what the route receives, and a route that had sent only a
 		stopped     bool         // only a relay that starts can see it
 	}{
 		{"a reset", reset, sent, sent, "x y z", "x y z", false},
 		{"parked messages have the numbers", reset, retrying, retrying, "b c x y z", "x y z", false},
 		{"a blocked message has the number", reset + `; UPDATE postrider_parked SET changed_at = 0`, retrying, blocked, "b x y z", "x y z", false},
-		{"a position ahead", `UPDATE postrider_cursor SET pos = 500 WHERE route = 'route'`, stored.StateFailed, sent, "a c d x y z", "a b c d x y z", true},
+		{"a position ahead", `UPDATE postrider_cursor SET pos = 500 WHERE route = 'route'`, outbox.StateFailed, sent, "a c d x y z", "a b c d x y z", true},
 		{"a position far ahead", `UPDATE postrider_cursor SET pos = 9223372036854775807 WHERE route = 'route'`, retrying, blocked, "b c a d x y z", "a b c d x y z", true},
 	} {
 		for _, running := range slices.Compact([]bool{false, !test.stopped}) {
@@ -94,7 +94,7 @@ func TestNoRepairLosesAMessage(t *testing.T) {
 						ds, err := lease.Receive(ctx, 1)
 						check(err)
 						switch d := ds[0]; {
-						case d.State == stored.StateFailed: // it was deleted, and had no copy
+						case d.State == outbox.StateFailed: // it was deleted, and had no copy
 						case d.Parked:
 							parked = append(parked, d.Message.Type)
 						default:
@@ -116,7 +116,7 @@ func TestALostSequenceRepeatsNothing(t *testing.T) {
 	s := open(t, filepath.Join(t.TempDir(), "outbox.db"), sqlitestore.Options{Shards: 1})
 	enqueue(t, s.DB(), "a", "b")
 	lease := acquire(t, s)
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: receive(t, lease, "a", "b")[0], State: stored.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: receive(t, lease, "a", "b")[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	exec1(t, s.DB(), `DELETE FROM sqlite_sequence`)

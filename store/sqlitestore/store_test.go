@@ -17,7 +17,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -115,7 +114,7 @@ func ownUntilKilled(path string) error {
 		got = append(got, ds...)
 	}
 	if err := lease.Settle(ctx, []storage.Outcome{
-		{Delivery: got[1], State: stored.StateSent}, {Delivery: got[3], State: stored.StateSent},
+		{Delivery: got[1], State: outbox.StateSent}, {Delivery: got[3], State: outbox.StateSent},
 	}); err != nil {
 		return err
 	}
@@ -171,7 +170,7 @@ func TestNumbersAreNotReused(t *testing.T) {
 	lease := acquire(t, s)
 	enqueue(t, s.DB(), "a")
 	got := receive(t, lease, "a")
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0")
@@ -213,7 +212,7 @@ func TestDamageIsReported(t *testing.T) {
 			enqueue(t, s.DB(), "a", "b")
 			lease := acquire(t, s)
 			got := receive(t, lease, "a", "b")
-			if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}); err != nil {
+			if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateSent}}); err != nil {
 				t.Fatal(err)
 			}
 			exec1(t, unchecked(t, path), c.damage)
@@ -240,9 +239,9 @@ func TestRetriedFollowerIsCopied(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	settle(storage.Outcome{Delivery: got[0], State: stored.StateRetrying}, storage.Outcome{Delivery: got[1], State: stored.StateBlocked})
-	settle(storage.Outcome{Delivery: receive(t, lease, "a")[0], State: stored.StateSent})
-	settle(storage.Outcome{Delivery: receive(t, lease, "b")[0], State: stored.StateRetrying})
+	settle(storage.Outcome{Delivery: got[0], State: outbox.StateRetrying}, storage.Outcome{Delivery: got[1], State: outbox.StateBlocked})
+	settle(storage.Outcome{Delivery: receive(t, lease, "a")[0], State: outbox.StateSent})
+	settle(storage.Outcome{Delivery: receive(t, lease, "b")[0], State: outbox.StateRetrying})
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0")
 	receive(t, lease, "b")
 }
@@ -254,7 +253,7 @@ func TestSettleWaitsForTheWriter(t *testing.T) {
 	enqueue(t, s.DB(), "a")
 	lease := acquire(t, s)
 	got := receive(t, lease, "a")
-	outcomes := []storage.Outcome{{Delivery: got[0], State: stored.StateSent}}
+	outcomes := []storage.Outcome{{Delivery: got[0], State: outbox.StateSent}}
 
 	tx, err := s.DB().BeginTx(t.Context(), nil)
 	if err != nil {

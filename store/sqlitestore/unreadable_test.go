@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -55,7 +55,7 @@ func TestUnreadableRowFails(t *testing.T) {
 			// It is not read again, by the next owner either.
 			lease = acquire(t, s)
 			got = receive(t, lease, "a", "c")
-			if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateSent}, {Delivery: got[1], State: stored.StateSent}}); err != nil {
+			if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateSent}, {Delivery: got[1], State: outbox.StateSent}}); err != nil {
 				t.Fatal(err)
 			}
 			// When an operator has it tried again it fails again.
@@ -74,7 +74,7 @@ func TestUnreadableRowFails(t *testing.T) {
 // failed, for that reason.
 func wantUnreadable(t *testing.T, d storage.Delivery, reason string) {
 	t.Helper()
-	if d.State != stored.StateFailed || d.Released || !strings.Contains(d.Error, reason) {
+	if d.State != outbox.StateFailed || d.Released || !strings.Contains(d.Error, reason) {
 		t.Fatalf("it came as state %q, released %v, with %q; want failed with %q", d.State, d.Released, d.Error, reason)
 	}
 }
@@ -93,10 +93,10 @@ func TestAbsurdTimes(t *testing.T) {
 	exec1(t, unchecked(t, path), "UPDATE postrider_log_0 SET not_before = -9223372036854775808, created_at = -9223372036854775808 WHERE seq = 2")
 	lease := acquire(t, s)
 	got := receive(t, lease, "a", "b")
-	if got[0].State != stored.StateScheduled || got[1].State != stored.StatePending {
+	if got[0].State != outbox.StateScheduled || got[1].State != outbox.StatePending {
 		t.Errorf("states %s, %s", got[0].State, got[1].State)
 	}
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateScheduled}, {Delivery: got[1], State: stored.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateScheduled}, {Delivery: got[1], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -138,11 +138,11 @@ func TestBlockedMessageGoneFromTheLog(t *testing.T) {
 	lease := acquire(t, s)
 	got := receive(t, lease, "a", "gone", "c")
 	if err := lease.Settle(t.Context(), []storage.Outcome{
-		{Delivery: got[0], State: stored.StateRetrying}, {Delivery: got[1], State: stored.StateBlocked}, {Delivery: got[2], State: stored.StateBlocked},
+		{Delivery: got[0], State: outbox.StateRetrying}, {Delivery: got[1], State: outbox.StateBlocked}, {Delivery: got[2], State: outbox.StateBlocked},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: receive(t, lease, "a")[0], State: stored.StateSent}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: receive(t, lease, "a")[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0 WHERE seq = 2")
@@ -169,7 +169,7 @@ func TestMessageInHandGoneFromTheLog(t *testing.T) {
 	lease := acquire(t, s)
 	got := receive(t, lease, "gone", "b")
 	exec1(t, s.DB(), "DELETE FROM postrider_log_0 WHERE seq = 1")
-	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateRetrying, Attempts: 1}, {Delivery: got[1], State: stored.StateBlocked}}); err != nil {
+	if err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1}, {Delivery: got[1], State: outbox.StateBlocked}}); err != nil {
 		t.Fatal(err)
 	}
 	wantFailed(t, s.DB(), 1, "deleted from the message table")

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -60,8 +59,8 @@ func (f *failures) awaitStates(failed, blocked int) {
 	f.T.Helper()
 	programs.Eventually(f.T, "the messages are settled", nil, func() error {
 		r := f.Status().Routes[0]
-		gotFailed, _ := r.Count(stored.StateFailed)
-		gotBlocked, _ := r.Count(stored.StateBlocked)
+		gotFailed, _ := r.Count(outbox.StateFailed)
+		gotBlocked, _ := r.Count(outbox.StateBlocked)
 		return programs.Unless(gotFailed == int64(failed) && gotBlocked == int64(blocked) && r.Backlog == gotBlocked,
 			"%d failed and %d blocked, with a backlog of %d", gotFailed, gotBlocked, r.Backlog)
 	})

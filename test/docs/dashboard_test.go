@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -15,7 +15,7 @@ func TestDashboardsStart(t *testing.T) {
 	install(t, "openssl")
 	s := newShop(t)
 	s.enqueue(paidOrder)
-	s.settle("payouts", "", stored.StateSent)
+	s.settle("payouts", "", outbox.StateSent)
 	for _, b := range blocksIn(t, "sh") {
 		if !strings.Contains(b.text, "postrider dashboard") {
 			continue
@@ -38,7 +38,7 @@ func TestRequestsToTheAPI(t *testing.T) {
 	install(t, "curl")
 	s := newShop(t)
 	s.enqueue(paidOrder)
-	s.settle("orders", "timeout", stored.StateFailed)
+	s.settle("orders", "timeout", outbox.StateFailed)
 	s.run("echo " + programs.Token + " > token.txt")
 	dashboard := s.start("postrider dashboard --token-file token.txt --http 127.0.0.1:0")
 	address := dashboard.Said("url=")

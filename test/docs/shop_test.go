@@ -16,7 +16,6 @@ import (
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/servers/installer"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -98,7 +97,7 @@ func (s *shop) fill() {
 	s.must(pgx.BeginFunc(s.t.Context(), connect(s.t, s.db), func(tx pgx.Tx) error {
 		return outbox.NewWriter(pgstore.Pgx{}).Schedule(s.t.Context(), tx, outbox.Timer{Message: overdue})
 	}))
-	s.settle("orders", "410 Gone", stored.StateSent, stored.StateFailed, stored.StateFailed, stored.StateScheduled)
+	s.settle("orders", "410 Gone", outbox.StateSent, outbox.StateFailed, outbox.StateFailed, outbox.StateScheduled)
 }
 
 func (s *shop) enqueue(messages ...outbox.Message) {
@@ -108,7 +107,7 @@ func (s *shop) enqueue(messages ...outbox.Message) {
 }
 
 // settle gives a route's first messages these states, as a relay would.
-func (s *shop) settle(route, reason string, states ...stored.State) {
+func (s *shop) settle(route, reason string, states ...outbox.State) {
 	ctx := s.t.Context()
 	store, err := poll.New(poll.Config{Pool: connect(s.t, s.db)})
 	s.must(err)

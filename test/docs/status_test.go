@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestStatusPrintsWhatThePageShows(t *testing.T) {
 	s := newShop(t)
 	s.enqueue(paidOrder)
-	s.settle("refunds", "400 Bad Request: amount is missing", stored.StateFailed)
+	s.settle("refunds", "400 Bad Request: amount is missing", outbox.StateFailed)
 	s.must(shows(example(t, "text", "route refunds: 1 message failed"), s.run("postrider status")))
 }
 

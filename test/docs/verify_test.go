@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
@@ -14,7 +14,7 @@ var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 func TestVerifyCommands(t *testing.T) {
 	s := newShop(t)
 	s.enqueue(paidOrder, paidOrder)
-	s.settle("orders", "", stored.StateSent, stored.StateSent)
+	s.settle("orders", "", outbox.StateSent, outbox.StateSent)
 	s.run("postrider migrate up --db sqlite:billing.db")
 	impatient := strings.NewReplacer("postrider verify", "postrider verify --grace 1ms")
 

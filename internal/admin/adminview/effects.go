@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Counts describes the messages of an action. Dry runs, confirmations and results all show these lines.
@@ -82,7 +82,7 @@ func Effects(action admin.Action, c admin.Counts) (sentences []string) {
 		add(unrouted > 0, "To undo this before retention deletes them, add their topic to a route. "+
 			"Then replay those that it lists as skipped, and retry those that it lists as discarded.")
 	case admin.Replay:
-		again := c.States[stored.StateSent] + c.States[admin.Unknown]
+		again := c.States[outbox.StateSent] + c.States[admin.Unknown]
 		add(again > 0, "Sent messages are sent again, in no particular order. A consumer's inbox ignores those that it still remembers.")
 		add(all > again, "Skipped and unrouted messages are sent for the first time, after those that the route has already sent. "+
 			"They keep their key order, unless the route has order: none.")

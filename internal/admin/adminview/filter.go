@@ -15,10 +15,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/syntax"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // FilterNames are the names of the filters as URL parameters. Flags have a hyphen for the underscore.
@@ -124,7 +124,7 @@ func (f *Filter) Parse(now time.Time, prefix string) (admin.Filter, error) {
 		}
 	}
 	for _, s := range Words(f.States) {
-		out.States = append(out.States, stored.State(s))
+		out.States = append(out.States, outbox.State(s))
 	}
 	for _, list := range f.Topics {
 		out.Topics = append(out.Topics, topics.Split(list)...)

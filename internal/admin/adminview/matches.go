@@ -9,6 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // These bound the cost of OtherMatches. Each search for a state reads at most matchPages pages.
@@ -23,7 +24,7 @@ const (
 // Match counts the messages of one route and state. Route is empty for those that no route has.
 type Match struct {
 	Route   string
-	State   stored.State
+	State   outbox.State
 	Count   int64
 	AtLeast bool
 
@@ -48,7 +49,7 @@ func (m Match) String() string {
 
 // Filter returns f with the route and the state of the match.
 func (m Match) Filter(f admin.Filter) admin.Filter {
-	f.Route, f.States = m.Route, []stored.State{m.State}
+	f.Route, f.States = m.Route, []outbox.State{m.State}
 	return f
 }
 
@@ -57,10 +58,10 @@ func (m Match) Allows(action admin.Action) bool {
 	switch {
 	case !Accepts(action, m.State), m.sample.Expires.Equal(stored.ErasedExpires):
 		return false
-	case m.onOtherRoute && m.State != stored.StateFailed: // the operator has left that route out on purpose
+	case m.onOtherRoute && m.State != outbox.StateFailed: // the operator has left that route out on purpose
 		return false
 	case action == admin.Retry:
-		return m.State != stored.StatePending && !m.sample.ChangedAt.IsZero()
+		return m.State != outbox.StatePending && !m.sample.ChangedAt.IsZero()
 	case action == admin.Release:
 		return m.sample.Holds
 	case action == admin.Replay:
@@ -93,10 +94,10 @@ func OtherMatches(ctx context.Context, a *admin.Admin, f admin.Filter) ([]Match,
 
 func matchesInAnyState(ctx context.Context, a *admin.Admin, f admin.Filter) (all []Match, err error) {
 	// Unrouted messages need an operator, so they come before those that are done.
-	states := slices.Insert(slices.Clone(admin.States), slices.Index(admin.States, stored.StateExpired), admin.NoRoute)
+	states := slices.Insert(slices.Clone(admin.States), slices.Index(admin.States, outbox.StateExpired), admin.NoRoute)
 	searches := slices.Collect(slices.Chunk(states, 1)) // or sent messages would use up the limits
 	if len(f.IDs)+len(f.Places) > 0 {
-		searches = [][]stored.State{states} // each search for an id may read all message tables
+		searches = [][]outbox.State{states} // each search for an id may read all message tables
 	}
 	for _, search := range searches {
 		f.States = search

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/outbox"
 )
 
 // endlessStore has two routes with endless messages in every state. Only pending ones match.
@@ -23,10 +23,10 @@ func (*endlessStore) Layout(context.Context) (admin.Layout, error) {
 
 func (s *endlessStore) Scan(_ context.Context, scan admin.Scan) (admin.Window, error) {
 	w := admin.Window{Looked: scan.Look, More: true}
-	if scan.Filter.Only(stored.StatePending) {
+	if scan.Filter.Only(outbox.StatePending) {
 		w.Looked = min(scan.Look, scan.Limit)
 		for range w.Looked {
-			w.Items = append(w.Items, admin.Item{Ref: admin.Ref{Route: scan.Route}, Standing: admin.Standing{State: stored.StatePending}})
+			w.Items = append(w.Items, admin.Item{Ref: admin.Ref{Route: scan.Route}, Standing: admin.Standing{State: outbox.StatePending}})
 		}
 	}
 	w.Last = scan.After + int64(w.Looked)

@@ -67,9 +67,9 @@ func Reference(at admin.Place) string {
 // It is zero for other messages.
 func Due(m *admin.Item, now time.Time) time.Time {
 	switch {
-	case m.State == stored.StateScheduled, m.State == admin.Timer:
+	case m.State == outbox.StateScheduled, m.State == admin.Timer:
 		return m.DueAt
-	case (m.State == stored.StatePending || m.State == stored.StateBlocked) && m.NotBefore.After(now):
+	case (m.State == outbox.StatePending || m.State == outbox.StateBlocked) && m.NotBefore.After(now):
 		return m.NotBefore
 	}
 	return time.Time{}
@@ -87,7 +87,7 @@ func Overdue(s admin.Standing, scheduled, now time.Time) string {
 
 // Attempts returns the number of attempts that a message has used, or "-" if the store does not keep it.
 func Attempts(s admin.Standing) string {
-	if s.Attempts == 0 && (s.State == stored.StateSent || s.State == admin.Unknown) {
+	if s.Attempts == 0 && (s.State == outbox.StateSent || s.State == admin.Unknown) {
 		return "-"
 	}
 	return strconv.Itoa(s.Attempts)
@@ -105,7 +105,7 @@ func Cause(s admin.Standing) string {
 		return stored.WithoutNonce(s.Error)
 	case !strings.HasPrefix(s.Error, stored.Waits) || s.Class != "":
 		return s.Error
-	case s.State == stored.StatePending, s.State == stored.StateBlocked:
+	case s.State == outbox.StatePending, s.State == outbox.StateBlocked:
 		return waitingFor(s.Error)
 	}
 	return "was " + waitingFor(s.Error) // until it expired or was discarded

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Problem is one thing for people to fix. Programs get the findings, one for each route or topic.
@@ -209,17 +209,17 @@ func (p *Problem) sharpen(groups admin.Groups) {
 			p.Since = s.RelaySeen
 		}
 	case p.Kind == admin.KindFailed:
-		if first := p.quoteLargest(groups, stored.StateFailed); !first.IsZero() && !groups.Partial {
+		if first := p.quoteLargest(groups, outbox.StateFailed); !first.IsZero() && !groups.Partial {
 			p.Since = first
 		}
 	case p.Kind == admin.KindRetrying && p.Error != "": // each attempt changes a message's time, so the start is not known
-		p.quoteLargest(groups, stored.StateRetrying)
+		p.quoteLargest(groups, outbox.StateRetrying)
 	}
 }
 
 // quoteLargest replaces the latest error by that of the largest group. It returns when the first
 // message got the state.
-func (p *Problem) quoteLargest(all admin.Groups, state stored.State) (first time.Time) {
+func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time.Time) {
 	groups := slices.DeleteFunc(slices.Clone(all.Groups), func(g admin.Group) bool {
 		return g.Route != p.Route || g.State != state || g.Queued || IsSnooze(g.Error) != IsSnooze(p.Error)
 	})

@@ -9,21 +9,21 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/findings"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestCausesComeFirstAndOnce(t *testing.T) {
 	now := time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC)
 	ago := func(minutes time.Duration) time.Time { return now.Add(-minutes * time.Minute) }
-	parked := func(s stored.State, n int64) []admin.StateCount {
+	parked := func(s outbox.State, n int64) []admin.StateCount {
 		return []admin.StateCount{{State: s, Count: n, Oldest: ago(90)}}
 	}
 	away := func(err string, since time.Time) []admin.Trouble {
 		return []admin.Trouble{{Relay: "one", Class: "unavailable", Error: err, Since: since, Count: 1}}
 	}
 	group := func(route string, n int64, err string, first time.Time) admin.Group {
-		return admin.Group{Route: route, State: stored.StateFailed, Count: n, Error: err, First: first}
+		return admin.Group{Route: route, State: outbox.StateFailed, Count: n, Error: err, First: first}
 	}
 	relays := []admin.RelayStatus{{Owner: "one"}}
 	for name, c := range map[string]struct {
@@ -33,8 +33,8 @@ func TestCausesComeFirstAndOnce(t *testing.T) {
 	}{
 		"no relay": {
 			status: admin.Status{RelaySeen: ago(1), Routes: []admin.RouteStatus{
-				{Name: "a", Orphaned: true}, {Name: "b", Orphaned: true, OldestPending: ago(9), Parked: parked(stored.StateRetrying, 2)},
-				{Name: "c", Orphaned: true, Parked: parked(stored.StateFailed, 1)},
+				{Name: "a", Orphaned: true}, {Name: "b", Orphaned: true, OldestPending: ago(9), Parked: parked(outbox.StateRetrying, 2)},
+				{Name: "c", Orphaned: true, Parked: parked(outbox.StateFailed, 1)},
 			}},
 			want: []string{"true orphaned c 1m0s 3|A relay was last seen 1m ago", "true failed c 1h30m0s 0|route c: 1 message failed"},
 		},
@@ -46,7 +46,7 @@ func TestCausesComeFirstAndOnce(t *testing.T) {
 		},
 		"a fresh pause": {
 			status: admin.Status{Relays: relays, Routes: []admin.RouteStatus{
-				{Name: "a", Parked: parked(stored.StateFailed, 1)}, {Name: "b", Paused: true, PausedAt: now, Parked: parked(stored.StateRetrying, 1400)},
+				{Name: "a", Parked: parked(outbox.StateFailed, 1)}, {Name: "b", Paused: true, PausedAt: now, Parked: parked(outbox.StateRetrying, 1400)},
 				{Name: "c", Paused: true, PausedAt: ago(5)},
 			}},
 			want: []string{"true paused b 0s 0|1,400 messages will wait until you resume it", "true failed a 1h30m0s 0|", "false paused c 5m0s 0|No messages are waiting yet"},
@@ -59,7 +59,7 @@ func TestCausesComeFirstAndOnce(t *testing.T) {
 			want: []string{"true away c 4m0s 2|2 routes cannot send", "true away d 2m0s 0|no queue", "true stuck a 50m0s 0|"},
 		},
 		"three causes": {
-			status: admin.Status{Relays: relays, Routes: []admin.RouteStatus{{Name: "a", LastError: "rare", Parked: parked(stored.StateFailed, 10)}}},
+			status: admin.Status{Relays: relays, Routes: []admin.RouteStatus{{Name: "a", LastError: "rare", Parked: parked(outbox.StateFailed, 10)}}},
 			groups: admin.Groups{Groups: []admin.Group{group("b", 50, "elsewhere", ago(80)), group("a", 6, "often", ago(5)), group("a", 3, "seldom", ago(7)), group("a", 1, "rare", ago(1))}},
 			want:   []string{"true failed a 7m0s 0|The most frequent of 3 causes, with 6 messages: often"},
 		},
@@ -87,7 +87,7 @@ func TestWaitingSaysHowExactItIs(t *testing.T) {
 		"":                     {Pending: 5},
 		"5 messages":           {Pending: 5, OldestPending: old},
 		"about 5 messages":     {Pending: 5, PendingEstimated: 4, OldestPending: old},
-		"more than 7 messages": {Pending: 5, OldestPending: old, Parked: []admin.StateCount{{State: stored.StateRetrying, Count: 2, AtLeast: true}}},
+		"more than 7 messages": {Pending: 5, OldestPending: old, Parked: []admin.StateCount{{State: outbox.StateRetrying, Count: 2, AtLeast: true}}},
 	} {
 		if got := Waiting(&r); got != want {
 			t.Errorf("%q, want %q", got, want)

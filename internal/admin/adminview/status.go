@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Backlogs returns up to limit keys and tenants of each route. route and key narrow the result, unless
@@ -27,8 +27,8 @@ func Backlogs(s *admin.Status, route, key string, limit int) (all []admin.Backlo
 
 // Waiting says how many messages a route would send if nothing stopped it. It is empty if there are none.
 func Waiting(r *admin.RouteStatus) string {
-	retrying, moreRetrying := r.Count(stored.StateRetrying)
-	blocked, moreBlocked := r.Count(stored.StateBlocked)
+	retrying, moreRetrying := r.Count(outbox.StateRetrying)
+	blocked, moreBlocked := r.Count(outbox.StateBlocked)
 	n, more, estimated := retrying+blocked, moreRetrying || moreBlocked, false
 	if !r.OldestPending.IsZero() { // otherwise Pending can count only other topics and rollbacks
 		n, more, estimated = n+r.Pending, more || r.PendingAtLeast, r.PendingEstimated > 0

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
+	"github.com/postrider/postrider/outbox"
 )
 
 // GrantTimers is the next step after timers.ErrDenied.
@@ -34,7 +34,7 @@ func KindOf[S ~string](states ...S) Kind {
 func Noun(f admin.Filter) string { return KindOf(f.States...).Noun }
 
 // Accepts reports whether an action works on a state. Action.Takes lacks the timers, so that it stays a valid filter.
-func Accepts(action admin.Action, state stored.State) bool {
+func Accepts(action admin.Action, state outbox.State) bool {
 	if state == admin.Timer {
 		return action == admin.Discard
 	}
@@ -43,7 +43,7 @@ func Accepts(action admin.Action, state stored.State) bool {
 
 // TimerMatches is the part of OtherMatches that finds timers. It finds none for a role that may not read them.
 func TimerMatches(ctx context.Context, a *admin.Admin, f admin.Filter) ([]Match, error) {
-	f.States = []stored.State{admin.Timer}
+	f.States = []outbox.State{admin.Timer}
 	if f.Validate() != nil { // no timer has a route or a reference
 		return nil, nil
 	}

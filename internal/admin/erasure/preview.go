@@ -8,14 +8,15 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // unsent are the states in which an erasure prevents a delivery.
-var unsent = []stored.State{stored.StatePending, stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed, admin.NoRoute}
+var unsent = []outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, admin.NoRoute}
 
 // precedence chooses one state for a message that is on several routes. So a message counts as sent only
 // if no route still needs it. The empty state means that no route lists the message.
-var precedence = slices.Concat(unsent, []stored.State{stored.StateExpired, stored.StateDiscarded, admin.Unknown, stored.StateSent, admin.Skipped, ""})
+var precedence = slices.Concat(unsent, []outbox.State{outbox.StateExpired, outbox.StateDiscarded, admin.Unknown, outbox.StateSent, admin.Skipped, ""})
 
 // scanWindow limits the messages that one statement reads.
 const scanWindow = 20_000
@@ -23,7 +24,7 @@ const scanWindow = 20_000
 // Narrow keeps the messages that match the filter's States, Header and Payload, counts them, and splits the pages by stage.
 func (p *Plan) Narrow(ctx context.Context, store admin.Store, layout *admin.Layout, f *admin.Filter) (admin.Counts, error) {
 	p.narrowed = admin.Filter{States: f.States, Header: f.Header, Payload: f.Payload}
-	counts := admin.Counts{States: map[stored.State]int64{}}
+	counts := admin.Counts{States: map[outbox.State]int64{}}
 	var pages []Page
 	for _, page := range p.pages {
 		positions := map[int64]keyPosition{}
@@ -75,10 +76,10 @@ func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []strin
 			}
 			for _, m := range w.Items {
 				if m.Error == stored.CallSucceeded {
-					m.State = stored.StateSent
+					m.State = outbox.StateSent
 				}
 				if m.Expires.Equal(stored.ErasedExpires) && slices.Contains(unsent, m.State) { // no relay has noticed it yet
-					m.State = stored.StateDiscarded
+					m.State = outbox.StateDiscarded
 				}
 				i, ok := find(rest, m.Seq)
 				if !ok {

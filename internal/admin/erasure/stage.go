@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // stage says when a message is erased. One that blocks its key follows those that wait for it. Otherwise a relay
@@ -25,9 +25,9 @@ type keyPosition struct {
 
 // with adds the message's state on one route.
 func (k keyPosition) with(m *admin.Item) keyPosition {
-	isParked := m.State == stored.StateRetrying || m.State == stored.StatePending && !m.ChangedAt.IsZero()
+	isParked := m.State == outbox.StateRetrying || m.State == outbox.StatePending && !m.ChangedAt.IsZero()
 	k.blocks = k.blocks || m.Holds || isParked && m.Key != ""
-	k.isBlocked = k.isBlocked || m.State == stored.StateBlocked
+	k.isBlocked = k.isBlocked || m.State == outbox.StateBlocked
 	return k
 }
 

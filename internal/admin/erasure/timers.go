@@ -11,7 +11,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/outbox"
 )
@@ -39,7 +38,7 @@ var errReplaced = errors.New("an application keeps replacing a selected timer: s
 // FindTimers finds the timers that fit the filter, whatever states it names. It changes nothing.
 func FindTimers(ctx context.Context, store admin.Store, layout admin.Layout, f admin.Filter) (*Timers, error) {
 	onlyReferences := len(f.Places) > 0 && len(f.IDs) == 0
-	f.States, f.Places = []stored.State{admin.Timer}, nil
+	f.States, f.Places = []outbox.State{admin.Timer}, nil
 	t := &Timers{store: store, filter: f, layout: layout, counted: map[timers.Name]uuid.UUID{}, byTopic: map[string]int{}}
 	if onlyReferences {
 		return t, nil

@@ -12,7 +12,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -199,7 +198,7 @@ func TestMessagesAreErasedIfATimerKeepsBeingReplaced(t *testing.T) {
 func TestAuditEntriesAboutTimersAreEmptied(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		discard := func(filter admin.Filter) int64 {
-			filter.States = []stored.State{admin.Timer}
+			filter.States = []outbox.State{admin.Timer}
 			result, err := admin.New(f).Act(f.t.Context(), admin.Request{Action: admin.Discard, Filter: filter})
 			f.check(err)
 			return result.AuditID

@@ -12,7 +12,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -34,10 +33,10 @@ func TestAParkedMessageThatIsHiddenIsNotGone(t *testing.T) {
 	if due, _, err := cursor.Due(t.Context(), 10, false, nil); err == nil || !strings.Contains(err.Error(), "security hides rows") {
 		t.Errorf("reading a hidden message gives %+v, %v", due, err)
 	}
-	inFlight := storage.Delivery{Seq: 3, State: stored.StatePending, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
-	waiting := storage.Delivery{Seq: 1, State: stored.StatePending, Parked: true, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
+	inFlight := storage.Delivery{Seq: 3, State: outbox.StatePending, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
+	waiting := storage.Delivery{Seq: 1, State: outbox.StatePending, Parked: true, Message: outbox.Message{ID: uuid.New(), Topic: "t", Key: "k"}}
 	for _, d := range []storage.Delivery{inFlight, waiting} {
-		outcome := storage.Outcome{Delivery: d, State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Minute, Error: "refused"}
+		outcome := storage.Outcome{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Minute, Error: "refused"}
 		if _, err := cursor.Settle(t.Context(), postgres.Progress{Pos: 3}, []storage.Outcome{outcome}); !refusedByTable(err) {
 			t.Errorf("settling number %d without its content: %v", d.Seq, err)
 		}

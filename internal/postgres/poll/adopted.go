@@ -13,7 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/captured"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // loadAdopted finds out whether the lease has to write the status column of an adopted table.
@@ -61,11 +61,11 @@ func (l *lease) markArgs(outcomes []storage.Outcome) []any {
 	var ids, rowIDs []string
 	var sent []bool
 	for i := range outcomes {
-		if o := &outcomes[i]; o.State == stored.StateSent || o.State == stored.StateFailed || o.State == stored.StateDiscarded {
+		if o := &outcomes[i]; o.State == outbox.StateSent || o.State == outbox.StateFailed || o.State == outbox.StateDiscarded {
 			m := &o.Delivery.Message
 			ids = append(ids, m.ID.String())
 			rowIDs = append(rowIDs, m.Headers[adopted.IDHeader])
-			sent = append(sent, o.State == stored.StateSent)
+			sent = append(sent, o.State == outbox.StateSent)
 		}
 	}
 	if ids == nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 func (w *world) wantAtMost(most int, query string) {
@@ -76,7 +76,7 @@ func TestReadsAndSettlesDoNotScanAReplay(t *testing.T) {
 		return sql
 	}
 	lease := w.acquire()
-	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateSent})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
 	for _, statistics := range []string{
 		`SELECT 'none'`, `UPDATE pg_class SET relpages = 1, reltuples = 0 WHERE oid = 'postrider.parked'::regclass`, `ANALYZE postrider.parked`,
 	} {
@@ -107,10 +107,10 @@ func TestAnUntriedMessageIsParkedWithoutACopy(t *testing.T) {
 	w.enqueue(w.pool, "k", "x")
 	lease := w.acquire()
 	for range 2 {
-		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StatePending, RetryAfter: time.Millisecond})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StatePending, RetryAfter: time.Millisecond})
 		w.wantAtMost(0, `SELECT count(payload) FROM postrider.parked`)
 	}
-	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateFailed})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateFailed})
 	w.wantAtMost(0, `SELECT count(*) - count(payload) FROM postrider.parked`)
 }
 
@@ -131,7 +131,7 @@ func TestAForeignTransactionKeepsNoGapsOfABacklogAlive(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.settle(lease, storage.Outcome{Delivery: got[0], State: stored.StateSent})
+		w.settle(lease, storage.Outcome{Delivery: got[0], State: outbox.StateSent})
 		var firstIsOpen bool
 		err = w.pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM postrider.cursor WHERE unsettled @> 1::bigint UNION SELECT FROM postrider.gap WHERE numbers @> 1::bigint)`).Scan(&firstIsOpen)
 		if err == nil && !firstIsOpen {
@@ -165,7 +165,7 @@ func TestAnOpenImportIsLookedForOnceASecond(t *testing.T) {
 			t.Fatalf("only %d checks", checks.Load())
 		}
 		w.enqueue(w.pool, "", "live")
-		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateSent})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
 	}
 	if took := time.Since(began); took < time.Second {
 		t.Errorf("two checks in %v", took)

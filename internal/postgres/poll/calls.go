@@ -9,7 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/handback"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // HandBack implements storage.Lease.
@@ -45,7 +45,7 @@ func (l *lease) ServerChanged(ctx context.Context) (bool, error) { return l.curs
 // EndCalls implements storage.Lease. It marks failures in an adopted table, because the shard's holder may
 // never receive them. The holder marks the sent messages.
 func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []storage.Outcome) error {
-	failed := slices.DeleteFunc(slices.Clone(outcomes), func(o storage.Outcome) bool { return o.State != stored.StateFailed })
+	failed := slices.DeleteFunc(slices.Clone(outcomes), func(o storage.Outcome) bool { return o.State != outbox.StateFailed })
 	if err := l.markAdopted(ctx, marker, failed); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestALeftCallMarksItsFailureInAnAdoptedTable(t *testing.T) {
@@ -23,10 +24,10 @@ func TestALeftCallMarksItsFailureInAnAdoptedTable(t *testing.T) {
 	got, err := lease.Receive(t.Context(), 1)
 	must(t, err)
 	marker := stored.CallMarker("old", "1", 0)
-	must(t, lease.HandBack(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StatePending, RetryAfter: time.Hour, Error: marker}}))
+	must(t, lease.HandBack(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}}))
 	must(t, lease.Close(t.Context()))
 
-	failure := []storage.Outcome{{Delivery: got[0], State: stored.StateFailed, Attempts: 1, Error: "rejected"}}
+	failure := []storage.Outcome{{Delivery: got[0], State: outbox.StateFailed, Attempts: 1, Error: "rejected"}}
 	must(t, lease.EndCalls(t.Context(), marker, failure))
 	f.old.waitFor(`SELECT ARRAY(SELECT sent FROM marks) = '{false}'`)
 

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Due times and leases go by the server's clock: this process's own is many
@@ -55,7 +55,7 @@ func TestTheClientsClockIsWrong(t *testing.T) {
 		}
 		for range 2 {
 			d := receive()
-			want := map[string]stored.State{"later": stored.StateScheduled, "never": stored.StateExpired}[string(d.Message.Payload)]
+			want := map[string]outbox.State{"later": outbox.StateScheduled, "never": outbox.StateExpired}[string(d.Message.Payload)]
 			if d.State != want {
 				t.Errorf("message %q is %s, want %s", d.Message.Payload, d.State, want)
 			}
@@ -73,7 +73,7 @@ func TestTheClientsClockIsWrong(t *testing.T) {
 		if !late() {
 			t.Error("a scheduled message came before its time")
 		}
-		settle(storage.Outcome{Delivery: d, State: stored.StateRetrying, Attempts: 1, RetryAfter: 700 * time.Millisecond})
+		settle(storage.Outcome{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: 700 * time.Millisecond})
 		if late() {
 			t.Error("a retry is due at once")
 		}
@@ -81,6 +81,6 @@ func TestTheClientsClockIsWrong(t *testing.T) {
 		if !late() {
 			t.Error("a retry came before its time")
 		}
-		settle(storage.Outcome{Delivery: d, State: stored.StateSent})
+		settle(storage.Outcome{Delivery: d, State: outbox.StateSent})
 	})
 }

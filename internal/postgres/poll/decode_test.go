@@ -16,7 +16,6 @@ import (
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -43,7 +42,7 @@ func TestEveryProtocolModeReadsTheSame(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	states := []stored.State{stored.StatePending, stored.StatePending, stored.StateScheduled}
+	states := []outbox.State{outbox.StatePending, outbox.StatePending, outbox.StateScheduled}
 	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe,
 		pgx.QueryExecModeDescribeExec, pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol} {
 		t.Run(mode.String(), func(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // settle must record the outcomes.
@@ -85,12 +85,12 @@ func TestMessagesThatAreGoneFail(t *testing.T) {
 	var outcomes []storage.Outcome
 	for _, d := range w.receiveSome(lease, 5) {
 		if d.Seq == 1005 {
-			if d.State != stored.StatePending {
+			if d.State != outbox.StatePending {
 				t.Errorf("the one that is there came as state %q", d.State)
 			}
 			continue
 		}
-		if d.State != stored.StateFailed || d.Released || !strings.Contains(d.Error, "deleted from the message table") || d.Place != storage.PlaceKept || d.Attempts != 3 {
+		if d.State != outbox.StateFailed || d.Released || !strings.Contains(d.Error, "deleted from the message table") || d.Place != storage.PlaceKept || d.Attempts != 3 {
 			t.Errorf("number %d came as state %q, released %v, %q, place %d, %d attempts", d.Seq, d.State, d.Released, d.Error, d.Place, d.Attempts)
 		}
 		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: d.State, Attempts: d.Attempts, Error: d.Error})
@@ -115,13 +115,13 @@ func TestAMessageInHandThatIsGoneFails(t *testing.T) {
 	got := w.receiveSome(lease, 2)
 	w.exec(`DELETE FROM postrider.log_0 WHERE seq = $1`, got[0].Seq)
 	w.settle(lease,
-		storage.Outcome{Delivery: got[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Hour, Error: "away"},
-		storage.Outcome{Delivery: got[1], State: stored.StateBlocked})
+		storage.Outcome{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Hour, Error: "away"},
+		storage.Outcome{Delivery: got[1], State: outbox.StateBlocked})
 	again := w.receiveSome(lease, 2)
 	if d := again[0]; d.Seq != got[0].Seq || !d.Released || d.Place != storage.PlaceKept || d.Message.Key != "k" || d.Message.ID != got[0].Message.ID {
 		t.Errorf("of the failure the lease hears as %+v", d)
 	}
-	if d := again[1]; d.Seq != got[1].Seq || d.State != stored.StatePending {
+	if d := again[1]; d.Seq != got[1].Seq || d.State != outbox.StatePending {
 		t.Errorf("then came %+v", d)
 	}
 }
@@ -133,11 +133,11 @@ func TestACursorSetBackIsLoadedAnew(t *testing.T) {
 	w := newWorld(t)
 	lease := w.acquire()
 	w.enqueue(w.pool, "k", "a")
-	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Hour})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Hour})
 	w.exec(`UPDATE postrider.cursor SET pos = 0`)
 	lease = w.acquire()
 	got := w.receiveSome(lease, 1)
-	err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateBlocked}})
+	err := lease.Settle(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateBlocked}})
 	if err == nil || !strings.Contains(err.Error(), "position was moved back") {
 		t.Fatalf("settle: %v", err)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -81,7 +81,7 @@ func newGoneRig(t *testing.T, schema string) *goneRig {
 	r.enqueue(1, "sent")
 	r.enqueue(1, "in hand")
 	r.receive(r.lease, "sent", "in hand")
-	if err := r.lease.Settle(t.Context(), []storage.Outcome{{Delivery: r.got[0], State: stored.StateSent}}); err != nil {
+	if err := r.lease.Settle(t.Context(), []storage.Outcome{{Delivery: r.got[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	r.enqueue(1, "not read")
@@ -192,7 +192,7 @@ func TestACursorDeletedAfterAStopDoesNotStartNow(t *testing.T) {
 	for _, crashed := range []bool{false, true} {
 		r := newGoneRig(t, fmt.Sprint("stopped ", crashed))
 		if crashed { // only a parked message is left
-			if err := r.lease.Settle(t.Context(), []storage.Outcome{{Delivery: r.got[1], State: stored.StateFailed}}); err != nil {
+			if err := r.lease.Settle(t.Context(), []storage.Outcome{{Delivery: r.got[1], State: outbox.StateFailed}}); err != nil {
 				t.Fatal(err)
 			}
 			r.exec(`TRUNCATE {s}.mark`)

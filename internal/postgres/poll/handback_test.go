@@ -14,7 +14,6 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -55,7 +54,7 @@ func TestHandBackEndsAStalledSettle(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 	defer cancel()
-	success := []storage.Outcome{{Delivery: delivery, State: stored.StateSent}}
+	success := []storage.Outcome{{Delivery: delivery, State: outbox.StateSent}}
 	for lease.HandBack(ctx, success) != nil { // a relay repeats it, too
 		must(t, ctx.Err())
 	}
@@ -70,7 +69,7 @@ func TestHandBackNamesALockWait(t *testing.T) {
 	_, err := indexing.Exec(t.Context(), `LOCK postrider.parked IN SHARE MODE`)
 	must(t, err)
 
-	failure := []storage.Outcome{{Delivery: delivery, State: stored.StateFailed, Attempts: 1}}
+	failure := []storage.Outcome{{Delivery: delivery, State: outbox.StateFailed, Attempts: 1}}
 	if err := lease.HandBack(t.Context(), failure); !errors.Is(err, contract.ErrLocked) {
 		t.Errorf("the error is %v", err)
 	}

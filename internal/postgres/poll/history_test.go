@@ -16,9 +16,9 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // fork is a database whose history can divide. It is also a pool with connections to both halves.
@@ -129,7 +129,7 @@ func (w *world) state() (text string) {
 }
 
 // park enqueues a message, and lets the lease park it in that state.
-func (w *world) park(lease storage.Lease, state stored.State, after time.Duration) storage.Delivery {
+func (w *world) park(lease storage.Lease, state outbox.State, after time.Duration) storage.Delivery {
 	w.enqueue(w.pool, "k", "parked")
 	got, err := lease.Receive(w.tb.Context(), 1)
 	must(w.tb, err)
@@ -141,7 +141,7 @@ func TestALeaseWritesNothingIntoAnotherHistory(t *testing.T) {
 	testsize.Slow(t)
 	eachFork(t, func(t *testing.T, f *fork) {
 		ctx, lease := t.Context(), f.acquire(nil)
-		parked := f.old.park(lease, stored.StatePending, time.Hour)
+		parked := f.old.park(lease, outbox.StatePending, time.Hour)
 		f.divide()
 		f.old.enqueue(f.old.pool, "", "only on the old one")
 		got, err := lease.Receive(ctx, 1)
@@ -151,7 +151,7 @@ func TestALeaseWritesNothingIntoAnotherHistory(t *testing.T) {
 		for name, write := range map[string]func() error{
 			"a renewal": func() error { return lease.Settle(ctx, nil) },
 			"a settle that parks": func() error {
-				return lease.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: stored.StateFailed}})
+				return lease.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: outbox.StateFailed}})
 			},
 			"a recall": func() error { return lease.Recall(ctx, []int64{parked.Seq}) },
 		} {
@@ -185,7 +185,7 @@ func TestALeaseMarksNoRowOfAnotherHistory(t *testing.T) {
 func TestALeaseReadsNothingFromAnotherHistory(t *testing.T) {
 	testsize.Slow(t)
 	eachFork(t, func(t *testing.T, f *fork) {
-		f.old.park(f.acquire(nil), stored.StateRetrying, time.Hour)
+		f.old.park(f.acquire(nil), outbox.StateRetrying, time.Hour)
 		var leases []storage.Lease
 		astray := []string{"pg_sequence_last_value", "pg_current_snapshot()::text", "due_at", "pg_locks"} // poll, page, parked messages, writers
 		for _, route := range astray {
@@ -247,7 +247,7 @@ func TestAnActionNamesMessagesOfOneHistory(t *testing.T) {
 	t.Parallel()
 	f := &fork{old: newWorld(t), next: newWorld(t)}
 	for _, w := range []*world{f.old, f.next} {
-		w.park(w.acquire(), stored.StateRetrying, time.Hour)
+		w.park(w.acquire(), outbox.StateRetrying, time.Hour)
 	}
 	before := f.next.state()
 	store := misledAdmin{postgres.NewAdmin(f, ""), f}
@@ -278,8 +278,8 @@ func (a misledAdmin) Change(ctx context.Context, op admin.Operation, entry *admi
 func TestAnActionStaysInOneHistory(t *testing.T) {
 	t.Parallel()
 	f := &fork{old: newWorld(t), next: newWorld(t)}
-	f.old.park(f.old.acquire(), stored.StateRetrying, time.Hour)
-	f.next.park(f.next.acquire(), stored.StateRetrying, time.Hour)
+	f.old.park(f.old.acquire(), outbox.StateRetrying, time.Hour)
+	f.next.park(f.next.acquire(), outbox.StateRetrying, time.Hour)
 	f.next.exec(`INSERT INTO postrider.audit (who, action, route, count) VALUES ('another', 'resume', 'route', 0)`)
 	before := f.next.state()
 	_, err := postgres.NewAdmin(&failingOver{f, 1}, "").RemoveRoute(t.Context(), "route", true, &admin.Entry{Action: "remove"})

@@ -14,8 +14,8 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 func (w *world) reshard(shards int) {
@@ -104,7 +104,7 @@ func TestAReshardedBacklogTakesOneReadForEachPageBesideAnOpenWriter(t *testing.T
 	for left := count; left > 0; left -= w.page {
 		var sent []storage.Outcome
 		for _, d := range w.receiveSome(lease, min(left, w.page)) {
-			sent = append(sent, storage.Outcome{Delivery: d, State: stored.StateSent})
+			sent = append(sent, storage.Outcome{Delivery: d, State: outbox.StateSent})
 		}
 		w.exec(`SELECT pg_current_xact_id()`)
 		w.settle(lease, sent...)
@@ -136,7 +136,7 @@ func TestEachMessageBetweenHolesIsSettledOnce(t *testing.T) {
 			}
 			if messages > len(unsent) || random.IntN(4) == 0 {
 				sent[d.Seq] = true
-				outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
+				outcomes = append(outcomes, storage.Outcome{Delivery: d, State: outbox.StateSent})
 			}
 		}
 		w.settle(lease, outcomes...)

@@ -14,9 +14,9 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // countingPool counts statements by what they are for.
@@ -170,7 +170,7 @@ func TestIdleLeasesNoticeWhatBecomesDue(t *testing.T) {
 	i.exec(`INSERT INTO postrider.log_2 (id, topic, payload) SELECT gen_random_uuid(), 't', '' FROM generate_series(1, 3)`)
 	for _, at := range []int{2, 2, 2, 6, 6, 6} {
 		d := i.next(at)
-		if err := i.leases[at].Settle(t.Context(), []storage.Outcome{{Delivery: d, State: stored.StateRetrying, Attempts: 1, RetryAfter: 24 * time.Hour}}); err != nil {
+		if err := i.leases[at].Settle(t.Context(), []storage.Outcome{{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: 24 * time.Hour}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
+	"github.com/postrider/postrider/outbox"
 )
 
 // While other routes read the shard, a lease joins their queue only if a parked message is due.
@@ -36,7 +36,7 @@ func TestAnIdleLeaseDoesNotQueueToRead(t *testing.T) {
 	l := acquired.(*lease)
 	got, err := l.Receive(ctx, 1)
 	must(err)
-	must(l.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Hour}}))
+	must(l.Settle(ctx, []storage.Outcome{{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Hour}}))
 	must(l.readParked(ctx, 1))
 
 	for range readsAtOnce {

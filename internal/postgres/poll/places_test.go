@@ -10,7 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Messages that wait for a failed one go out in order, though the sequence that gives
@@ -47,9 +47,9 @@ func TestASequenceOfPlacesThatIsBehindKeepsTheOrder(t *testing.T) {
 				}
 				for parked := 0; parked < len(payloads); {
 					for _, d := range h.receive(10) {
-						state := stored.StateBlocked
+						state := outbox.StateBlocked
 						if string(d.Message.Payload) == "1" {
-							state = stored.StateFailed
+							state = outbox.StateFailed
 						}
 						h.settle(storage.Outcome{Delivery: d, State: state, Attempts: 1})
 						parked++
@@ -96,7 +96,7 @@ func TestActionsAreRecordedWhileTheAuditsSequenceIsBehind(t *testing.T) {
 	w.enqueue(w.pool, "k", "1")
 	lease := w.acquire()
 	h := &heldLease{t: t, lease: lease}
-	h.settle(storage.Outcome{Delivery: h.receive(1)[0], State: stored.StateFailed, Attempts: 1})
+	h.settle(storage.Outcome{Delivery: h.receive(1)[0], State: outbox.StateFailed, Attempts: 1})
 	operators := admin.New(postgres.NewAdmin(w.pool, postgres.DefaultSchema))
 	pause := func() {
 		t.Helper()
@@ -122,14 +122,14 @@ func TestArrivalsDoNotPassTheirSequence(t *testing.T) {
 	w.exec(`SELECT postrider.enqueue('t', 'payload', key => 'k') FROM generate_series(1, 2)`)
 	lease := w.acquire()
 	for range 2 {
-		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateSent})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
 	}
 	w.exec(`INSERT INTO postrider.parked (route, shard, seq, state, closes, due_at, key, id, topic, created_at, type, content_type)
 		SELECT 'route', 0, seq, 'scheduled', false, now(), key, id, topic, created_at, type, content_type FROM postrider.log_0 ORDER BY seq`)
-	refused := storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateRetrying, RetryAfter: time.Hour}
-	blocked := storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateBlocked}
+	refused := storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, RetryAfter: time.Hour}
+	blocked := storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateBlocked}
 	w.enqueue(w.pool, "other", "payload") // it gets the highest arrival so far
-	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateRetrying, RetryAfter: time.Hour})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, RetryAfter: time.Hour})
 	w.settle(lease, refused, blocked)
 	expectArrivalsWithinSequence(t, w)
 }
@@ -140,9 +140,9 @@ func TestRenumberedArrivalsDoNotPassTheirSequence(t *testing.T) {
 	w := newWorld(t)
 	w.exec(`SELECT postrider.enqueue('t', 'payload', key => 'k') FROM generate_series(1, 3)`)
 	lease := w.acquire()
-	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateRetrying, RetryAfter: time.Hour})
+	w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, RetryAfter: time.Hour})
 	for range 2 {
-		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateBlocked})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateBlocked})
 	}
 	if err := lease.Close(t.Context()); err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // No statement that a relay runs while it works reads a large table from end to
@@ -48,13 +48,13 @@ func TestPlansOnLargeTables(t *testing.T) {
 		t.Helper()
 		w.settle(lease, outcomes...)
 	}
-	settle(storage.Outcome{Delivery: got[0], State: stored.StateSent})
+	settle(storage.Outcome{Delivery: got[0], State: outbox.StateSent})
 	settle(
-		storage.Outcome{Delivery: got[1], State: stored.StateRetrying, Attempts: 1},
-		storage.Outcome{Delivery: got[2], State: stored.StateBlocked},
+		storage.Outcome{Delivery: got[1], State: outbox.StateRetrying, Attempts: 1},
+		storage.Outcome{Delivery: got[2], State: outbox.StateBlocked},
 	)
 	parked := w.receiveUntil(lease, func(d storage.Delivery) bool { return d.Parked })
-	settle(storage.Outcome{Delivery: parked, State: stored.StateRetrying, Attempts: 2, RetryAfter: time.Hour})
+	settle(storage.Outcome{Delivery: parked, State: outbox.StateRetrying, Attempts: 2, RetryAfter: time.Hour})
 	if err := lease.Recall(t.Context(), []int64{5, 6, 7}); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // heldSettle holds the answer to a settle of parked messages back, once armed.
@@ -115,11 +115,11 @@ func TestWhatWasGivenBackIsNotOvertaken(t *testing.T) {
 	if len(all) != 3 {
 		t.Fatalf("%d messages", len(all))
 	}
-	h.settle(storage.Outcome{Delivery: all[0], State: stored.StateRetrying, Attempts: 1, RetryAfter: time.Millisecond},
-		storage.Outcome{Delivery: all[1], State: stored.StateBlocked},
-		storage.Outcome{Delivery: all[2], State: stored.StateBlocked})
-	h.settle(storage.Outcome{Delivery: h.receive(1)[0], State: stored.StateSent, Attempts: 2})
-	early := h.receiveDuringSettle(storage.Outcome{Delivery: h.receive(1)[0], State: stored.StateBlocked})
+	h.settle(storage.Outcome{Delivery: all[0], State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Millisecond},
+		storage.Outcome{Delivery: all[1], State: outbox.StateBlocked},
+		storage.Outcome{Delivery: all[2], State: outbox.StateBlocked})
+	h.settle(storage.Outcome{Delivery: h.receive(1)[0], State: outbox.StateSent, Attempts: 2})
+	early := h.receiveDuringSettle(storage.Outcome{Delivery: h.receive(1)[0], State: outbox.StateBlocked})
 	order := ""
 	for _, d := range append(early, h.receive(10)...) {
 		order += string(d.Message.Payload)
@@ -136,8 +136,8 @@ func TestWhatIsKeptIsNotHandedOutAgain(t *testing.T) {
 	t.Parallel()
 	h := newHeldLease(t, "1", "2")
 	all := h.receive(2)
-	early := h.receiveDuringSettle(storage.Outcome{Delivery: all[0], State: stored.StateRetrying, Attempts: 1, Kept: true},
-		storage.Outcome{Delivery: all[1], State: stored.StateBlocked})
+	early := h.receiveDuringSettle(storage.Outcome{Delivery: all[0], State: outbox.StateRetrying, Attempts: 1, Kept: true},
+		storage.Outcome{Delivery: all[1], State: outbox.StateBlocked})
 	if len(early) > 0 {
 		t.Errorf("%q was handed out though it is in hand", early[0].Message.Payload)
 	}
@@ -165,7 +165,7 @@ func TestAGapThatEndsWhileItIsWrittenLeavesNoRow(t *testing.T) {
 	}
 	sent := func(got []storage.Delivery) (outcomes []storage.Outcome) {
 		for _, d := range got {
-			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
+			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: outbox.StateSent})
 		}
 		return outcomes
 	}

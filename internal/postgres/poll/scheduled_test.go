@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // The rows have no not_before and no copy of the payload.
@@ -18,7 +18,7 @@ func TestScheduledRowsOfAnOperatorComeInOrder(t *testing.T) {
 	w.exec(`SELECT postrider.enqueue('t', 'payload', key => 'k') FROM generate_series(1, $1::int)`, n)
 	lease := w.acquire()
 	for range n {
-		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: stored.StateSent})
+		w.settle(lease, storage.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
 	}
 	w.exec(`INSERT INTO postrider.parked (route, shard, seq, state, closes, due_at, key, id, topic, created_at, type, content_type)
 		SELECT 'route', 0, seq, 'scheduled', false, now(), key, id, topic, created_at, type, content_type FROM postrider.log_0 ORDER BY seq`)
@@ -42,9 +42,9 @@ func TestTakeoverKeepsThePlaceOfBlockedScheduledMessages(t *testing.T) {
 		for len(parked) < n {
 			d := w.receiveSome(lease, 1)[0]
 			o := storage.Outcome{Delivery: d, State: d.State}
-			if d.State == stored.StatePending {
-				if o.State = stored.StateBlocked; parked == "" {
-					o.State, o.RetryAfter = stored.StateRetrying, time.Hour
+			if d.State == outbox.StatePending {
+				if o.State = outbox.StateBlocked; parked == "" {
+					o.State, o.RetryAfter = outbox.StateRetrying, time.Hour
 				}
 				parked += string(d.Message.Payload)
 			}

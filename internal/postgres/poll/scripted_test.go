@@ -14,9 +14,9 @@ import (
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Rules that random writers seldom meet: each script passes as it is, and fails
@@ -102,7 +102,7 @@ func (w *world) receive(lease storage.Lease, want int, within time.Duration) ([]
 		all = append(all, got...)
 		outcomes := make([]storage.Outcome, len(got))
 		for i, d := range got {
-			outcomes[i] = storage.Outcome{Delivery: d, State: stored.StateSent}
+			outcomes[i] = storage.Outcome{Delivery: d, State: outbox.StateSent}
 		}
 		if err := lease.Settle(w.tb.Context(), outcomes); err != nil {
 			return all, err
@@ -316,7 +316,7 @@ func settleDuringTakeover(w *world) error {
 	}
 	settled := make(chan error, 1)
 	go func() {
-		settled <- lease.Settle(w.tb.Context(), []storage.Outcome{{Delivery: got[0], State: stored.StateFailed, Error: "stale", Attempts: 1}})
+		settled <- lease.Settle(w.tb.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StateFailed, Error: "stale", Attempts: 1}})
 	}()
 	w.waitFor(`SELECT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock')`)
 	w.commit(takeover)

@@ -12,7 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Outcomes are saved in any order, so a crash repeats only the unsettled messages. The next lease reads those
@@ -59,7 +59,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 		if o.Kept {
 			l.parked.AddUncounted(o.Delivery.Seq) // in flight, though due after this commit
 		}
-		changesParked = changesParked || o.Kept || o.Delivery.Parked && o.State == stored.StateBlocked
+		changesParked = changesParked || o.Kept || o.Delivery.Parked && o.State == outbox.StateBlocked
 	}
 	if changesParked {
 		l.parkedVersion++

@@ -10,7 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Short leases follow each other while transactions stay open and end one by one. Each lease hands
@@ -96,7 +96,7 @@ func (w *world) drain(lease storage.Lease, want []string) {
 		}
 		for _, d := range got {
 			payloads = append(payloads, string(d.Message.Payload))
-			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
+			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: outbox.StateSent})
 		}
 	}
 	if !slices.Equal(payloads, want) {

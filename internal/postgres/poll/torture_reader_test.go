@@ -12,8 +12,8 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 )
 
 // shortReceive is how long a reader waits before it settles, and longReceive how
@@ -86,7 +86,7 @@ func (r *reader) readUntilKilled(ctx context.Context, writersDone <-chan struct{
 			if err := r.take(d); err != nil {
 				return false, err
 			}
-			unsettled = append(unsettled, storage.Outcome{Delivery: d, State: stored.StateSent})
+			unsettled = append(unsettled, storage.Outcome{Delivery: d, State: outbox.StateSent})
 			quiet = time.Now()
 		}
 		if stop {

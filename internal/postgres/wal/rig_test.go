@@ -18,8 +18,8 @@ import (
 	"github.com/postrider/postrider/internal/postgres/wal"
 	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/outbox"
 )
 
 // patience bounds every wait for something that must happen.
@@ -223,7 +223,7 @@ func (c *consumer) take(got []storage.Delivery) (outcomes []storage.Outcome) {
 		if d.Streamed {
 			c.streamed++
 		}
-		o := storage.Outcome{Delivery: d, State: stored.StateSent}
+		o := storage.Outcome{Delivery: d, State: outbox.StateSent}
 		if c.hold != nil && c.hold(d) {
 			c.held = append(c.held, o)
 		} else {

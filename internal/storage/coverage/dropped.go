@@ -3,8 +3,8 @@ package coverage
 import (
 	"context"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // A route has dropped a message if it lost the topic before it had sent it. The message has then failed
@@ -26,7 +26,7 @@ const (
 type Parked struct {
 	Seq     int64
 	Topic   string // may be empty unless it has failed
-	State   stored.State
+	State   outbox.State
 	Dropped bool // it has failed with DroppedError
 	Replay  bool
 	Deleted bool // it has failed or is scheduled, and its message table no longer has it
@@ -150,7 +150,7 @@ func (f *Fates) hasDropped(w witness, row Parked, seq int64, topic string) bool 
 	case w.takes:
 		return false
 	case row.State != "":
-		return row.State == stored.StateScheduled
+		return row.State == outbox.StateScheduled
 	}
 	return w.states.At(seq) == Skipped && !f.shard.record.Discarded.of(topic).Has(seq)
 }
@@ -167,7 +167,7 @@ func (w witness) fate(row Parked, seq int64) Fate {
 		return NotDropped
 	}
 	switch row.State {
-	case stored.StatePending, stored.StateRetrying, stored.StateBlocked, stored.StateScheduled:
+	case outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled:
 		return Waiting
 	case "":
 		if state == Pending {

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // lostTopicFixture is a shard whose route "old" has lost the topic sms before it read messages 1 to 3.
@@ -43,7 +43,7 @@ func (f *lostTopicFixture) dropped() ([]int64, error) {
 }
 
 func TestWhichMessagesARouteHasDropped(t *testing.T) {
-	parked := func(state stored.State) func(*lostTopicFixture) {
+	parked := func(state outbox.State) func(*lostTopicFixture) {
 		return func(f *lostTopicFixture) { f.rows["old"] = []Parked{{Seq: 2, State: state}} }
 	}
 	for name, test := range map[string]struct {
@@ -51,8 +51,8 @@ func TestWhichMessagesARouteHasDropped(t *testing.T) {
 		want string
 	}{
 		"those that it owes":     {func(*lostTopicFixture) {}, "[1 2 3]"},
-		"a scheduled one":        {parked(stored.StateScheduled), "[1 2 3]"},
-		"not one that has ended": {parked(stored.StateExpired), "[1 3]"},
+		"a scheduled one":        {parked(outbox.StateScheduled), "[1 2 3]"},
+		"not one that has ended": {parked(outbox.StateExpired), "[1 3]"},
 		"none once the topic is back": {func(f *lostTopicFixture) {
 			f.deploy("old", subscriberOf("mail", "sms"))
 		}, "[]"},
@@ -86,7 +86,7 @@ func TestEachDroppedMessageHasItsOwnFate(t *testing.T) {
 	f := newLostTopicFixture(t)
 	f.send("heir", subscriberOf("sms"))
 	f.send("second heir", subscriberOf("sms"))
-	retrying := []Parked{{Seq: 1, State: stored.StateRetrying}, {Seq: 3, State: stored.StateRetrying}}
+	retrying := []Parked{{Seq: 1, State: outbox.StateRetrying}, {Seq: 3, State: outbox.StateRetrying}}
 	f.rows = map[string][]Parked{"old": {droppedRow(1), droppedRow(2), droppedRow(3)}, "heir": retrying, "second heir": retrying}
 
 	s, got := f.shard(), map[Verdict]int{}

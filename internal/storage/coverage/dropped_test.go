@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // droppedFixture is a shard with the given cursors and parked rows.
@@ -47,7 +47,7 @@ func (f *droppedFixture) judge(t *testing.T, limit int) (all []Verdict, complete
 }
 
 func droppedRow(seq int64) Parked {
-	return Parked{Seq: seq, Topic: "sms", State: stored.StateFailed, Dropped: true}
+	return Parked{Seq: seq, Topic: "sms", State: outbox.StateFailed, Dropped: true}
 }
 
 func TestFateOfADroppedMessage(t *testing.T) {
@@ -59,14 +59,14 @@ func TestFateOfADroppedMessage(t *testing.T) {
 		want    Verdict
 	}{
 		"sent":          {heir: Cursor{Pos: 9}, want: Verdict{Fate: SentElsewhere, Route: "heir"}},
-		"sent again":    {heir: Cursor{Pos: 9}, row: Parked{State: stored.StatePending, Replay: true}, want: Verdict{Fate: SentElsewhere, Route: "heir"}},
+		"sent again":    {heir: Cursor{Pos: 9}, row: Parked{State: outbox.StatePending, Replay: true}, want: Verdict{Fate: SentElsewhere, Route: "heir"}},
 		"unread":        {heir: Cursor{Pos: 4}, want: Verdict{Fate: Waiting, Route: "heir"}},
 		"in flight":     {heir: Cursor{Pos: 9, Unsettled: Set{{seq, seq}}}, want: Verdict{Fate: Waiting, Route: "heir"}},
-		"retrying":      {heir: Cursor{Pos: 9}, row: Parked{State: stored.StateRetrying}, want: Verdict{Fate: Waiting, Route: "heir"}},
+		"retrying":      {heir: Cursor{Pos: 9}, row: Parked{State: outbox.StateRetrying}, want: Verdict{Fate: Waiting, Route: "heir"}},
 		"start now":     {heir: Cursor{Pos: 9, Started: 7}, want: Verdict{Fate: Unsent, Route: "heir"}},
-		"failed":        {heir: Cursor{Pos: 9}, row: Parked{State: stored.StateFailed}, want: Verdict{Fate: Unsent}},
-		"discarded":     {heir: Cursor{Pos: 9}, row: Parked{State: stored.StateDiscarded}, want: Verdict{Fate: Unsent}},
-		"expired":       {heir: Cursor{Pos: 9}, row: Parked{State: stored.StateExpired}, want: Verdict{Fate: Unsent}},
+		"failed":        {heir: Cursor{Pos: 9}, row: Parked{State: outbox.StateFailed}, want: Verdict{Fate: Unsent}},
+		"discarded":     {heir: Cursor{Pos: 9}, row: Parked{State: outbox.StateDiscarded}, want: Verdict{Fate: Unsent}},
+		"expired":       {heir: Cursor{Pos: 9}, row: Parked{State: outbox.StateExpired}, want: Verdict{Fate: Unsent}},
 		"not recorded":  {heir: Cursor{Pos: 9, TopicsFrom: 7}, want: Verdict{Fate: Unsent}},
 		"only printed":  {heir: Cursor{Pos: 9, To: Stdout}, want: Verdict{Fate: Unsent}},
 		"never served":  {heir: Cursor{Pos: 9, Unserved: true}, want: Verdict{Fate: Unsent}},

@@ -187,7 +187,7 @@ func (q *Queue) lastPosition() time.Time {
 
 func positionOf(d *storage.Delivery) time.Time {
 	at := later(d.Message.CreatedAt, Epoch)
-	if d.State == stored.StatePending && !delayed(&d.Message) {
+	if d.State == outbox.StatePending && !delayed(&d.Message) {
 		return later(at, d.Message.NotBefore)
 	}
 	return at
@@ -199,16 +199,16 @@ func delayed(m *outbox.Message) bool { return m.NotBefore.After(m.CreatedAt.Add(
 // give-up function may get it. An erased message also expires, perhaps before its time.
 func hasExpiredWhenDue(d *storage.Delivery) bool {
 	m := &d.Message
-	return d.State == stored.StateExpired && m.ContentType != stored.ErasedContentType && !m.Expires.Before(m.NotBefore)
+	return d.State == outbox.StateExpired && m.ContentType != stored.ErasedContentType && !m.Expires.Before(m.NotBefore)
 }
 
 // route decides whether a row is handed out as it is, is handed out to be parked, or is held.
 func (q *Queue) route(d *storage.Delivery) (held bool) {
 	due := d.Message.NotBefore
 	switch {
-	case delayed(&d.Message) && (d.State == stored.StatePending || hasExpiredWhenDue(d)):
+	case delayed(&d.Message) && (d.State == outbox.StatePending || hasExpiredWhenDue(d)):
 		held = q.cutoff.IsZero() || !due.After(q.cutoff)
-	case d.State == stored.StateScheduled:
+	case d.State == outbox.StateScheduled:
 		// A stream reports an older state than a poll. Among equal times, parked messages go first.
 		held = len(q.held) > 0 && !due.After(q.held[len(q.held)-1].Message.NotBefore)
 	default:
@@ -223,8 +223,8 @@ func (q *Queue) route(d *storage.Delivery) (held bool) {
 }
 
 func (q *Queue) hold(d storage.Delivery) {
-	if d.State == stored.StateScheduled {
-		d.State = stored.StatePending
+	if d.State == outbox.StateScheduled {
+		d.State = outbox.StatePending
 	}
 	at := sort.Search(len(q.held), func(i int) bool { return q.held[i].Message.NotBefore.After(d.Message.NotBefore) })
 	q.held = slices.Insert(q.held, at, d)
@@ -235,7 +235,7 @@ func (q *Queue) hold(d storage.Delivery) {
 
 // park returns the delivery that makes the relay park the message.
 func (q *Queue) park(d storage.Delivery) storage.Delivery {
-	d.State = stored.StateScheduled
+	d.State = outbox.StateScheduled
 	q.parking[d.Seq] = d.Message.NotBefore
 	q.firstParking = earlier(q.firstParking, d.Message.NotBefore)
 	return d

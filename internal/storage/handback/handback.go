@@ -7,6 +7,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Row is what a store has under a number now.
@@ -17,7 +18,7 @@ type Row struct {
 
 	// These are zero unless the message is parked.
 
-	State    stored.State
+	State    outbox.State
 	Replay   int64
 	Attempts int
 	Class    string // of the error that the row has
@@ -55,10 +56,10 @@ func Select(outcomes []storage.Outcome, rows map[int64]Row, saved coverage.Progr
 		if !d.Parked && !plan.settle(d.Seq) {
 			continue
 		}
-		if row.Erased && !d.Parked && o.State != stored.StateSent {
+		if row.Erased && !d.Parked && o.State != outbox.StateSent {
 			d.Message.ContentType = stored.ErasedContentType
-			plan.Erased = append(plan.Erased, storage.Outcome{Delivery: *d, State: stored.StateExpired})
-			d.Parked, row.State = true, stored.StateDiscarded
+			plan.Erased = append(plan.Erased, storage.Outcome{Delivery: *d, State: outbox.StateExpired})
+			d.Parked, row.State = true, outbox.StateDiscarded
 		}
 		if row.takes(&o) {
 			plan.Outcomes = append(plan.Outcomes, o)
@@ -70,16 +71,16 @@ func Select(outcomes []storage.Outcome, rows map[int64]Row, saved coverage.Progr
 // takes reports whether the outcome is still to be recorded in the row.
 func (r Row) takes(o *storage.Outcome) bool {
 	hasAttempt := r.Class != "" && r.State == o.State && r.Attempts == o.Attempts && o.Attempts > o.Delivery.Attempts
-	isRetried := r.State == stored.StateRetrying && r.Attempts == 0 && !o.Delivery.Retried
+	isRetried := r.State == outbox.StateRetrying && r.Attempts == 0 && !o.Delivery.Retried
 	switch {
-	case o.State == stored.StateSent:
+	case o.State == outbox.StateSent:
 		return true
 	case hasAttempt: // a write has succeeded whose response was lost
 		return false
 	case stored.IsLeftCall(o.Error): // the call may be running, whatever an operator has done
 		return true
 	}
-	return !isRetried && r.State != stored.StateFailed && r.State != stored.StateDiscarded
+	return !isRetried && r.State != outbox.StateFailed && r.State != outbox.StateDiscarded
 }
 
 // settle moves the progress past a number, and reports whether that was unsettled. Other numbers on the way become unsettled.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -95,7 +94,7 @@ func TestKeysShareTheWindow(t *testing.T) {
 		var outcomes []storage.Outcome
 		for k := range keys {
 			d := storage.Delivery{Message: outbox.Message{Key: fmt.Sprint(k)}, Parked: true, Place: storage.PlaceKept}
-			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateSent})
+			outcomes = append(outcomes, storage.Outcome{Delivery: d, State: outbox.StateSent})
 		}
 		for range 10 {
 			p.Promote(outcomes, false)

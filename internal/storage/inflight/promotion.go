@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -95,7 +95,7 @@ func (p *Parked) keyChanges(outcomes []storage.Outcome, hold bool) (changes []ke
 	for i := range outcomes {
 		o, d := &outcomes[i], &outcomes[i].Delivery
 		key := d.Message.Key
-		if key == "" || o.Returned() || o.State == stored.StateSent && !d.Parked {
+		if key == "" || o.Returned() || o.State == outbox.StateSent && !d.Parked {
 			continue
 		}
 		if _, ok := index[key]; !ok {
@@ -104,7 +104,7 @@ func (p *Parked) keyChanges(outcomes []storage.Outcome, hold bool) (changes []ke
 		}
 		c := &changes[index[key]]
 		switch {
-		case o.State == stored.StateBlocked:
+		case o.State == outbox.StateBlocked:
 			c.reblocked = c.reblocked || d.Place == storage.PlaceKept
 		case o.Closes(hold):
 			c.refused = true

@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -66,7 +66,7 @@ const (
 func (r *statusReader) addDetails(route string, shard int, total int64, count *admin.StateCount) error {
 	var at sql.NullInt64
 	switch count.State {
-	case stored.StateRetrying:
+	case outbox.StateRetrying:
 		s := statecount.Retrying{Total: total}
 		row := r.tx.QueryRowContext(r.ctx, retryingSQL, route, count.State, shard, min(total, statecount.Sample))
 		if err := row.Scan(&s.Sampled, &s.Queued, &s.Snoozed, &at); err != nil {
@@ -74,7 +74,7 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 		}
 		s.QueuedAt = fromMicros(at)
 		s.AddTo(count)
-	case stored.StateExpired:
+	case outbox.StateExpired:
 		var s statecount.Expired
 		since := r.status.At.Add(-statecount.Recently).UnixMicro()
 		row := r.tx.QueryRowContext(r.ctx, expiredSQL, route, count.State, shard, statecount.Sample, since)
@@ -83,13 +83,13 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 		}
 		s.LastAt = fromMicros(at)
 		s.AddTo(count)
-	case stored.StateFailed:
+	case outbox.StateFailed:
 		var keys, messages int64
 		if err := r.tx.QueryRowContext(r.ctx, heldSQL, route, shard, r.options.CountUpTo).Scan(&keys, &messages); err != nil {
 			return err
 		}
 		r.route(route).Held.Add(keys, messages, r.options.CountUpTo)
-	case stored.StateScheduled:
+	case outbox.StateScheduled:
 		var due int64
 		row := r.tx.QueryRowContext(r.ctx, scheduledDueSQL, route, shard, r.status.At.UnixMicro(), r.options.CountUpTo)
 		if err := row.Scan(&due); err != nil {
@@ -104,7 +104,7 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 // first ones: after an operator's retry, those are attempted first.
 func (r *statusReader) lastErrors(route string, shard int, count *admin.StateCount) (found []statecount.LastError, err error) {
 	state, depth := count.State, statecount.Glance
-	if state != stored.StateRetrying && state != stored.StateFailed && state != stored.StatePending {
+	if state != outbox.StateRetrying && state != outbox.StateFailed && state != outbox.StatePending {
 		return nil, nil
 	}
 	if statecount.HidesErrors(count) {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/unrouted"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -84,7 +84,7 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (w admin.Window, err err
 
 func scanWindow(ctx context.Context, tx *transaction, s admin.Scan, l *unrouted.Lister, fits func(*admin.Item) bool, w *admin.Window) error {
 	from, to := l.Narrow(&s.Filter, s.After, cmp.Or(s.UpTo, maxNumber))
-	if s.Filter.Only(stored.StatePending) && l.Cursor != nil {
+	if s.Filter.Only(outbox.StatePending) && l.Cursor != nil {
 		var returned sql.NullInt64
 		if err := tx.QueryRowContext(ctx, firstPendingSQL, s.Route, s.Shard).Scan(&returned); err != nil {
 			return err
@@ -176,7 +176,7 @@ func scanItem(scan func(...any) error) (item admin.Item, err error) {
 	}
 	item.Topic, item.Key, item.Type, item.CreatedAt = topic.String, key.String, typ.String, fromMicros(created)
 	item.NotBefore, item.Expires, item.DueAt, item.ChangedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(due), fromMicros(changed)
-	if item.State = stored.State(state.String); item.State == stored.StateFailed || item.State == stored.StateDiscarded {
+	if item.State = outbox.State(state.String); item.State == outbox.StateFailed || item.State == outbox.StateDiscarded {
 		item.DueAt = time.Time{} // it is due only to tell the relay what an operator did
 	}
 	return item, nil

@@ -14,10 +14,10 @@ import (
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timerstatus"
 	"github.com/postrider/postrider/internal/storage/unrouted"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -309,7 +309,7 @@ func (r *statusReader) parked(route *admin.RouteStatus) error {
 		}
 		switch {
 		case count.Count == 0:
-		case state == stored.StatePending: // the route has read it and put it back untried
+		case state == outbox.StatePending: // the route has read it and put it back untried
 			route.Pending, route.PendingAtLeast = route.Pending+count.Count, count.AtLeast
 			if route.OldestPending.IsZero() || count.Oldest.Before(route.OldestPending) {
 				route.OldestPending = count.Oldest
@@ -323,12 +323,12 @@ func (r *statusReader) parked(route *admin.RouteStatus) error {
 }
 
 // parkedOf finds the oldest message of a state on one shard.
-func (r *statusReader) parkedOf(route *admin.RouteStatus, state stored.State, shard int, count *admin.StateCount) error {
+func (r *statusReader) parkedOf(route *admin.RouteStatus, state outbox.State, shard int, count *admin.StateCount) error {
 	var first sql.NullInt64
 	limit := r.options.CountUpTo
-	if state == stored.StateRetrying {
+	if state == outbox.StateRetrying {
 		limit = min(limit, statecount.Sample)
-	} else if state != stored.StatePending {
+	} else if state != outbox.StatePending {
 		limit = min(limit, oldestAmong)
 	}
 	if err := r.tx.QueryRowContext(r.ctx, logSQL(oldestParkedSQL, shard), route.Name, state, shard, limit).Scan(&first); err != nil {

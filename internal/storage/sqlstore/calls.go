@@ -6,6 +6,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -48,7 +49,7 @@ const (
 // markedRow is a parked row that has the marker of a handover.
 type markedRow struct {
 	seq    int64
-	state  stored.State
+	state  outbox.State
 	closes bool
 	leased bool
 }
@@ -67,7 +68,7 @@ func (l *lease) RenewCalls(ctx context.Context, marker string, seqs []int64) (he
 		return nil, l.store.dialect.errorf("renew the leases of running calls in shard %d of route %q: %w", l.claim.Shard, l.claim.Route, err)
 	}
 	for _, row := range rows {
-		if row.state == stored.StateBlocked || (row.state == stored.StatePending && row.leased) {
+		if row.state == outbox.StateBlocked || (row.state == outbox.StatePending && row.leased) {
 			held = append(held, row.seq)
 		}
 	}
@@ -115,15 +116,15 @@ func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []storage.
 func (l *lease) endCall(row markedRow, o *storage.Outcome, hold bool, exec func(statement string, more ...any)) {
 	text := strings.ToValidUTF8(o.Error, "\uFFFD")
 	switch {
-	case o.State == stored.StateSent:
+	case o.State == outbox.StateSent:
 		exec(callSucceededSQL)
-	case row.state == stored.StateBlocked:
+	case row.state == outbox.StateBlocked:
 		exec(followerEndedSQL, text)
 	case !row.leased:
-	case row.state == stored.StatePending:
+	case row.state == outbox.StatePending:
 		exec(parkAgainSQL, o.State, o.RetryAfter.Microseconds(), o.Attempts, text, row.closes, o.Class)
 		exec(l.queries.fillCopy)
-		if o.State == stored.StateFailed && row.closes && !o.Closes(hold) {
+		if o.State == outbox.StateFailed && row.closes && !o.Closes(hold) {
 			exec(callFailedSQL)
 		}
 	case o.Error != stored.CallCutOff:

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestAnUntriedMessageIsCopiedOnlyIfItExpires(t *testing.T) {
@@ -22,7 +22,7 @@ func TestAnUntriedMessageIsCopiedOnlyIfItExpires(t *testing.T) {
 		must(err)
 		lease, err := s.Acquire(t.Context(), storage.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
 		must(err)
-		park := func(state stored.State, want int) {
+		park := func(state outbox.State, want int) {
 			t.Helper()
 			got, err := lease.Receive(t.Context(), 1)
 			must(err)
@@ -33,8 +33,8 @@ func TestAnUntriedMessageIsCopiedOnlyIfItExpires(t *testing.T) {
 				t.Errorf("%s with expiry %v: %d copies of %q, want %d", state, expires, n, payload, want)
 			}
 		}
-		park(stored.StatePending, copies)
-		park(stored.StatePending, copies)
-		park(stored.StateFailed, 1)
+		park(outbox.StatePending, copies)
+		park(outbox.StatePending, copies)
+		park(outbox.StateFailed, 1)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/handback"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -82,7 +83,7 @@ func (l *lease) recordPlan(ctx context.Context, tx *transaction, plan handback.P
 	for _, o := range slices.Concat(plan.Erased, plan.Outcomes) {
 		if o.Delivery.Parked {
 			l.recordOutcome(ctx, each, &o, inParked)
-		} else if o.State != stored.StateSent {
+		} else if o.State != outbox.StateSent {
 			l.recordOutcome(ctx, each, &o, inLog)
 		}
 	}

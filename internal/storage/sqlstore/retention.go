@@ -7,8 +7,8 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/sqltx"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/sweep"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -223,7 +223,7 @@ func (s *Store) cleanParked(ctx context.Context, keep storage.Retention) (delete
 }
 
 func (s *Store) parkedLines(ctx context.Context, keep storage.Retention) ([]sweep.Line, error) {
-	return sweep.Lines(keep, func(state stored.State) ([]sweep.Line, error) {
+	return sweep.Lines(keep, func(state outbox.State) ([]sweep.Line, error) {
 		scanLine := func(scan func(...any) error, line *sweep.Line) error {
 			line.State = state
 			return scan(&line.Route, &line.Shard)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/sqlstore"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // A parked message that was handed out is given back as blocked, and is due again at
@@ -41,14 +41,14 @@ func TestWhatASettleGivesBackIsNotOvertaken(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			settle(storage.Outcome{Delivery: all[0], State: stored.StateRetrying, Attempts: 1},
-				storage.Outcome{Delivery: all[1], State: stored.StateBlocked},
-				storage.Outcome{Delivery: all[2], State: stored.StateBlocked})
-			settle(storage.Outcome{Delivery: receive(1, "1")[0], State: stored.StateSent, Attempts: 2})
+			settle(storage.Outcome{Delivery: all[0], State: outbox.StateRetrying, Attempts: 1},
+				storage.Outcome{Delivery: all[1], State: outbox.StateBlocked},
+				storage.Outcome{Delivery: all[2], State: outbox.StateBlocked})
+			settle(storage.Outcome{Delivery: receive(1, "1")[0], State: outbox.StateSent, Attempts: 2})
 			got := receive(1, "2")
-			outcome := storage.Outcome{Delivery: got[0], State: stored.StateBlocked}
+			outcome := storage.Outcome{Delivery: got[0], State: outbox.StateBlocked}
 			if kept {
-				outcome = storage.Outcome{Delivery: got[0], State: stored.StateRetrying, Attempts: 1, Kept: true}
+				outcome = storage.Outcome{Delivery: got[0], State: outbox.StateRetrying, Attempts: 1, Kept: true}
 			}
 			if err := sqlstore.CommitSettle(t.Context(), lease, []storage.Outcome{outcome}); err != nil {
 				t.Fatal(err)

@@ -35,7 +35,7 @@ func readable(rows []row) []storage.Delivery {
 	for i := range rows {
 		d := rows[i].Delivery
 		if err := rows[i].unreadable; err != nil {
-			d.State, d.Error = stored.StateFailed, fmt.Sprintf("the message cannot be sent: %v", err)
+			d.State, d.Error = outbox.StateFailed, fmt.Sprintf("the message cannot be sent: %v", err)
 		}
 		ds[i] = d
 	}
@@ -60,13 +60,13 @@ func checkDeliverable(m *outbox.Message) error {
 // number. Without a number, the message cannot be given up. It stores the database's time in now.
 func scanRow(rows *sql.Rows, parked bool, now *int64) (row, error) {
 	var (
-		d                            = storage.Delivery{State: stored.StatePending, Parked: parked}
+		d                            = storage.Delivery{State: outbox.StatePending, Parked: parked}
 		m                            = &d.Message
 		id                           []byte
 		topic, kind, content, header sql.NullString
 		notBefore, expires, created  sql.NullInt64
 		gone, closes                 bool
-		state                        stored.State
+		state                        outbox.State
 		dueSince                     int64
 	)
 	columns := []any{&d.Seq, &id, &topic, &m.Key, &kind, &m.Payload, &content, &header, &notBefore, &expires, &created, now}
@@ -78,25 +78,25 @@ func scanRow(rows *sql.Rows, parked bool, now *int64) (row, error) {
 	}
 	m.Topic, m.Type, m.ContentType = topic.String, kind.String, content.String
 	m.NotBefore, m.Expires, m.CreatedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(created)
-	d.Retried = state == stored.StateRetrying && d.Attempts == 0
+	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
 	switch {
 	case closes:
 		d.Place = storage.PlaceKept
-	case parked && state != stored.StateScheduled:
+	case parked && state != outbox.StateScheduled:
 		d.Place = storage.PlaceNone
 	}
 	switch {
 	case d.Error == stored.CallSucceeded:
-		d.State = stored.StateSent
-	case state == stored.StateDiscarded || state == stored.StateFailed:
-		d.State, d.Released = state, state == stored.StateFailed
+		d.State = outbox.StateSent
+	case state == outbox.StateDiscarded || state == outbox.StateFailed:
+		d.State, d.Released = state, state == outbox.StateFailed
 		return row{Delivery: d}, nil // it may have lost its content
 	case gone:
 		return row{d, errGoneFromLog, dueSince}, nil
 	case expires.Valid && expires.Int64 <= *now:
-		d.State = stored.StateExpired
+		d.State = outbox.StateExpired
 	case notBefore.Int64 > *now && !parked:
-		d.State = stored.StateScheduled
+		d.State = outbox.StateScheduled
 	}
 	var err error
 	if m.ID, err = uuid.FromBytes(id); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -114,7 +115,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 }
 
 // involvesParked reports whether an outcome can change which parked messages the lease may hand out.
-func involvesParked(o storage.Outcome) bool { return o.Delivery.Parked || o.State != stored.StateSent }
+func involvesParked(o storage.Outcome) bool { return o.Delivery.Parked || o.State != outbox.StateSent }
 
 // announceSettle tells Receive what a settle is about to change. A message that stays in flight
 // becomes due in the database, but Receive must not hand it out again. If messages are given back,
@@ -126,17 +127,17 @@ func (l *lease) announceSettle(outcomes []storage.Outcome) {
 		if o.Kept {
 			l.parked.AddUncounted(o.Delivery.Seq)
 		}
-		l.changingParked = l.changingParked || o.Kept || o.Delivery.Parked && o.State == stored.StateBlocked
+		l.changingParked = l.changingParked || o.Kept || o.Delivery.Parked && o.State == outbox.StateBlocked
 	}
 }
 
 func checkOutcomes(outcomes []storage.Outcome) error {
 	for _, o := range outcomes {
 		switch o.State {
-		case stored.StateSent, stored.StateRetrying, stored.StateFailed, stored.StateBlocked,
-			stored.StateScheduled, stored.StateExpired, stored.StatePending:
-		case stored.StateDiscarded:
-			if o.Delivery.State != stored.StateDiscarded {
+		case outbox.StateSent, outbox.StateRetrying, outbox.StateFailed, outbox.StateBlocked,
+			outbox.StateScheduled, outbox.StateExpired, outbox.StatePending:
+		case outbox.StateDiscarded:
+			if o.Delivery.State != outbox.StateDiscarded {
 				return fmt.Errorf("message %s: only an operator can discard it", o.Delivery.Message.ID)
 			}
 		default:
@@ -177,7 +178,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []
 	var changes []int // the outcomes that change parked rows
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.Returned() || o.State == stored.StateSent && !o.Delivery.Parked {
+		if o.Returned() || o.State == outbox.StateSent && !o.Delivery.Parked {
 			continue
 		}
 		changes, where[i] = append(changes, i), new(inParked)
@@ -208,24 +209,24 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *storage.Outco
 	outcome := []any{o.State, o.RetryAfter.Microseconds(), o.Attempts, strings.ToValidUTF8(o.Error, "\uFFFD"), closes, o.Class}
 	// A message that only waits for its turn needs no copy, because retention keeps it in the message table.
 	// But an operator's retry can clear an expiry only in a copy.
-	noCopy := o.State == stored.StatePending && o.Class == "" && m.Expires.IsZero()
+	noCopy := o.State == outbox.StatePending && o.Class == "" && m.Expires.IsZero()
 	switch {
-	case o.State == stored.StateSent:
+	case o.State == outbox.StateSent:
 		exec(unparkSQL)
 	case d.Changed():
 		exec(operatorSettledSQL)
-	case where == inParked && o.State == stored.StateBlocked:
+	case where == inParked && o.State == outbox.StateBlocked:
 		exec(arriveAgainSQL)
 		exec(parkAgainSQL, outcome...)
 	case where == inParked:
-		if o.State == stored.StatePending && d.Place == storage.PlaceNext {
+		if o.State == outbox.StatePending && d.Place == storage.PlaceNext {
 			exec(arriveAgainSQL)
 		}
 		exec(parkAgainSQL, outcome...)
 		if !noCopy {
 			exec(l.queries.fillCopy)
 		}
-	case o.State == stored.StateBlocked:
+	case o.State == outbox.StateBlocked:
 		exec(parkBlockedSQL, m.Key, o.Attempts, o.Error, closes)
 	case where == inLog && noCopy:
 		exec(parkPendingSQL, append(outcome[:5], m.Key)...)

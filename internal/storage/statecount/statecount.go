@@ -6,6 +6,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // The counts themselves come from the index of states, up to admin.StatusOptions.CountUpTo for each state and
@@ -29,7 +30,7 @@ const (
 )
 
 // Of returns the route's count of a state, or nil if no message has the state.
-func Of(r *admin.RouteStatus, state stored.State) *admin.StateCount {
+func Of(r *admin.RouteStatus, state outbox.State) *admin.StateCount {
 	for i := range r.Parked {
 		if r.Parked[i].State == state {
 			return &r.Parked[i]
@@ -75,7 +76,7 @@ func (s Expired) AddTo(c *admin.StateCount) {
 
 // LastError is the last error among the messages of one state and shard.
 type LastError struct {
-	State   stored.State
+	State   outbox.State
 	Text    string
 	At      time.Time
 	Snoozed bool
@@ -84,14 +85,14 @@ type LastError struct {
 // HidesErrors reports whether a search for the last error needs a whole Sample. That is so if some retrying messages
 // were rejected, because many queued and snoozed ones may surround them.
 func HidesErrors(c *admin.StateCount) bool {
-	return c.State == stored.StateRetrying && c.Count > c.Queued+c.Snoozed
+	return c.State == outbox.StateRetrying && c.Count > c.Queued+c.Snoozed
 }
 
 // SetLastErrors gives the route and each of its counts the latest of the errors. A snooze counts only if there
 // is nothing else. Call it when the route has all its counts.
 func SetLastErrors(r *admin.RouteStatus, all []LastError) {
 	var ofRoute LastError
-	byState := map[stored.State]LastError{}
+	byState := map[outbox.State]LastError{}
 	for _, e := range all {
 		if e.replaces(ofRoute) {
 			ofRoute = e

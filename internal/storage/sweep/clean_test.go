@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestCleanAddsUpThePagesOfAllTables(t *testing.T) {
@@ -50,10 +50,10 @@ func TestCleanAddsUpThePagesOfAllTables(t *testing.T) {
 }
 
 func TestLinesLeaveOutWhatIsKeptForEver(t *testing.T) {
-	got, err := Lines(storage.Retention{Sent: -1}, func(state stored.State) ([]Line, error) {
+	got, err := Lines(storage.Retention{Sent: -1}, func(state outbox.State) ([]Line, error) {
 		return []Line{{"a", 0, state}, {"b", 1, state}}, nil
 	})
-	want := []Line{{"a", 0, stored.StateFailed}, {"b", 1, stored.StateFailed}}
+	want := []Line{{"a", 0, outbox.StateFailed}, {"b", 1, outbox.StateFailed}}
 	if !slices.Equal(got, want) || err != nil {
 		t.Errorf("got %v and %v, want %v", got, err, want)
 	}

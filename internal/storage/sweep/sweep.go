@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Tables is what Clean needs from a store. Each function handles one page. more means that it is
@@ -124,12 +124,12 @@ func (l *Log) Fail() { l.leftovers.fail() }
 type Line struct {
 	Route string
 	Shard int
-	State stored.State
+	State outbox.State
 }
 
 // Lines returns the lines whose messages are not kept forever. find returns those of one state that
 // have any messages, so that empty ones cost no page.
-func Lines(keep storage.Retention, find func(stored.State) ([]Line, error)) ([]Line, error) {
+func Lines(keep storage.Retention, find func(outbox.State) ([]Line, error)) ([]Line, error) {
 	var lines []Line
 	for _, state := range keep.Ends() {
 		found, err := find(state)

@@ -10,7 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/routenames"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // dropped counts the scheduled messages whose topic their route no longer takes, by route and topic.
@@ -75,9 +75,9 @@ func SetFates(ctx context.Context, r coverage.Reader, s admin.Scan, items []admi
 			return err
 		}
 		switch {
-		case m.State == stored.StateFailed: // its error says that it was dropped, even if the records no longer do
+		case m.State == outbox.StateFailed: // its error says that it was dropped, even if the records no longer do
 			m.Dropped = cmp.Or(fateNames[v.Fate], admin.FateUnsent)
-		case m.State != stored.StateScheduled || v.DroppedBy:
+		case m.State != outbox.StateScheduled || v.DroppedBy:
 			m.Dropped = fateNames[v.Fate]
 		}
 	}
@@ -86,9 +86,9 @@ func SetFates(ctx context.Context, r coverage.Reader, s admin.Scan, items []admi
 
 func mayBeDropped(m *admin.Item, filtered bool) bool {
 	switch m.State {
-	case stored.StateFailed:
+	case outbox.StateFailed:
 		return m.Error == coverage.DroppedError
-	case stored.StateScheduled, admin.Skipped, admin.NoRoute:
+	case outbox.StateScheduled, admin.Skipped, admin.NoRoute:
 		return filtered
 	}
 	return false
@@ -100,7 +100,7 @@ func countFates(ctx context.Context, r coverage.Reader, route *admin.RouteStatus
 	if route == nil || !c.LostTopics() {
 		return nil
 	}
-	if failed, _ := route.Count(stored.StateFailed); failed == 0 {
+	if failed, _ := route.Count(outbox.StateFailed); failed == 0 {
 		return nil
 	}
 	d := cmp.Or(route.Dropped, &admin.Dropped{})

@@ -7,12 +7,12 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
-var stateNames = map[coverage.State]stored.State{
-	coverage.Pending: stored.StatePending, coverage.Sent: stored.StateSent, coverage.Unknown: admin.Unknown, coverage.Skipped: admin.Skipped,
-	coverage.Unrouted: admin.NoRoute, coverage.Discarded: stored.StateDiscarded, coverage.StartNow: admin.NoRoute,
+var stateNames = map[coverage.State]outbox.State{
+	coverage.Pending: outbox.StatePending, coverage.Sent: outbox.StateSent, coverage.Unknown: admin.Unknown, coverage.Skipped: admin.Skipped,
+	coverage.Unrouted: admin.NoRoute, coverage.Discarded: outbox.StateDiscarded, coverage.StartNow: admin.NoRoute,
 }
 
 // Lister gives messages that are not parked their state on one route, or on none.
@@ -61,12 +61,12 @@ func (l *Lister) States(topic string) coverage.States {
 func (l *Lister) Narrow(f *admin.Filter, after, last int64) (int64, int64) {
 	numbers := coverage.Between(after, last)
 	switch c := l.Cursor; {
-	case c == nil && f.Only(stored.StateDiscarded):
+	case c == nil && f.Only(outbox.StateDiscarded):
 		numbers = numbers.Intersect(l.shard.Discarded())
 	case c == nil:
 	case f.Only(admin.Unknown, admin.Skipped, admin.NoRoute):
 		numbers = numbers.Minus(c.Plain())
-	case f.Only(stored.StateSent, admin.Unknown):
+	case f.Only(outbox.StateSent, admin.Unknown):
 		numbers = coverage.Between(after, min(last, c.Pos))
 	}
 	if len(numbers) == 0 {
@@ -87,7 +87,7 @@ func (l *Lister) SetState(ctx context.Context, m *admin.Item) (err error) {
 		m.Error = "it was skipped by start: now"
 	case coverage.Unrouted:
 		if l.expired(m) {
-			m.State = stored.StateExpired
+			m.State = outbox.StateExpired
 		}
 	case coverage.Skipped:
 		if l.shard == nil {

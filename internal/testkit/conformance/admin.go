@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -152,26 +151,26 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			lease := r.acquire()
 			got := r.take(lease, 7)
 			r.settle(lease, sent(got[0])...)
-			r.settle(lease, retrying(got[1], time.Hour), blocked(got[2])[0], as(stored.StateScheduled, got[3])[0], failed(got[4]), as(stored.StateExpired, got[5])[0])
+			r.settle(lease, retrying(got[1], time.Hour), blocked(got[2])[0], as(outbox.StateScheduled, got[3])[0], failed(got[4]), as(outbox.StateExpired, got[5])[0])
 			r.standings("route sent sent", "route retrying retrying", "route blocked blocked", "route scheduled scheduled",
 				"route failed failed", "route expired expired", "route in flight pending", "route not read pending")
-			for _, s := range []stored.State{stored.StateSent, stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed, stored.StateExpired} {
-				r.lists(admin.Filter{States: []stored.State{s}}, string(s))
+			for _, s := range []outbox.State{outbox.StateSent, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired} {
+				r.lists(admin.Filter{States: []outbox.State{s}}, string(s))
 			}
-			r.lists(admin.Filter{States: []stored.State{stored.StatePending}}, "in flight", "not read")
-			r.lists(admin.Filter{States: []stored.State{stored.StateFailed, stored.StateSent}}, "sent", "failed")
-			r.lists(admin.Filter{States: []stored.State{stored.StateFailed, stored.StateRetrying}}, "retrying", "failed")
-			r.lists(admin.Filter{States: []stored.State{stored.StateDiscarded}})
+			r.lists(admin.Filter{States: []outbox.State{outbox.StatePending}}, "in flight", "not read")
+			r.lists(admin.Filter{States: []outbox.State{outbox.StateFailed, outbox.StateSent}}, "sent", "failed")
+			r.lists(admin.Filter{States: []outbox.State{outbox.StateFailed, outbox.StateRetrying}}, "retrying", "failed")
+			r.lists(admin.Filter{States: []outbox.State{outbox.StateDiscarded}})
 
-			head := r.list(admin.Filter{States: []stored.State{stored.StateRetrying}}, 10)[0]
+			head := r.list(admin.Filter{States: []outbox.State{outbox.StateRetrying}}, 10)[0]
 			wait := head.DueAt.Sub(r.now())
 			if head.Attempts != 1 || head.Error != "the broker refused it" || wait < 50*time.Minute || wait > 70*time.Minute || head.ChangedAt.IsZero() || head.Key != "k" {
 				r.tb.Errorf("the retrying one is %+v", head)
 			}
-			if due := r.list(admin.Filter{States: []stored.State{stored.StateScheduled}}, 10)[0]; !due.DueAt.Equal(later.NotBefore.Truncate(time.Microsecond)) || due.NotBefore.IsZero() {
+			if due := r.list(admin.Filter{States: []outbox.State{outbox.StateScheduled}}, 10)[0]; !due.DueAt.Equal(later.NotBefore.Truncate(time.Microsecond)) || due.NotBefore.IsZero() {
 				r.tb.Errorf("the scheduled one is %+v", due)
 			}
-			follower := r.list(admin.Filter{States: []stored.State{stored.StateBlocked}}, 10)[0]
+			follower := r.list(admin.Filter{States: []outbox.State{outbox.StateBlocked}}, 10)[0]
 			if follower.Topic != "orders" || follower.CreatedAt.IsZero() || follower.ID == uuid.Nil {
 				r.tb.Errorf("the blocked one is %+v", follower)
 			}
@@ -191,17 +190,17 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			r.lists(admin.Filter{Header: "tenant="}, "b")
 			r.lists(admin.Filter{Payload: "ÄNNA"}, "a", "b")
 			r.lists(admin.Filter{Payload: "%"}, "c")
-			r.lists(admin.Filter{Payload: "änna", Header: "tenant", KeyPrefix: "é", States: []stored.State{stored.StateFailed}}, "b")
+			r.lists(admin.Filter{Payload: "änna", Header: "tenant", KeyPrefix: "é", States: []outbox.State{outbox.StateFailed}}, "b")
 		}},
 		{name: "messages that no route takes", run: func(r *storeRig[Tx]) {
-			none := admin.Filter{States: []stored.State{admin.NoRoute}}
+			none := admin.Filter{States: []outbox.State{admin.NoRoute}}
 			r.enqueue(outbox.Message{Topic: "mail", Key: "k", Type: "a"}, message("", "parked"), message("", "taken"), outbox.Message{Topic: "mail", Type: "b"})
 			r.lists(none, "a", "parked", "taken", "b")
 			lease := r.acquire(topics("orders"))
 			r.settle(lease, failed(r.take(lease, 2)[0]))
 			first := r.lists(none, "a", "b")[0]
 			r.lists(admin.Filter{}, "parked", "taken")
-			r.lists(admin.Filter{States: []stored.State{admin.NoRoute, stored.StateFailed}}, "parked", "a", "b")
+			r.lists(admin.Filter{States: []outbox.State{admin.NoRoute, outbox.StateFailed}}, "parked", "a", "b")
 			r.lists(admin.Filter{States: none.States, Key: new("k")}, "a")
 			r.lists(admin.Filter{States: none.States, Places: []admin.Place{first.Place}}, "a")
 			r.lists(admin.Filter{States: none.States, Route: "route"})
@@ -245,7 +244,7 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			r.is(err, admin.ErrNotFound)
 			_, err = r.admin().List(r.ctx, admin.Query{Filter: admin.Filter{Places: []admin.Place{{Shard: 2, Seq: 1}}}})
 			r.is(err, admin.ErrNotFound)
-			for _, f := range []admin.Filter{{Topic: "a\x00"}, {Key: new("\xff")}, {States: []stored.State{"faild"}}, {Since: middle, Until: middle}} {
+			for _, f := range []admin.Filter{{Topic: "a\x00"}, {Key: new("\xff")}, {States: []outbox.State{"faild"}}, {Since: middle, Until: middle}} {
 				if _, err := r.admin().List(r.ctx, admin.Query{Filter: f}); err == nil {
 					r.tb.Errorf("filter %+v is taken", f)
 				}

@@ -13,8 +13,8 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -161,7 +161,7 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			r.acts(admin.Request{Action: admin.Retry, Filter: admin.Filter{Topic: "other"}})
 			r.acts(admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route", Topic: "ord*"}}, "a", "c")
 			r.settle(lease, sent(r.expect(lease, "a", "c")...)...)
-			r.acts(admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route", States: []stored.State{stored.StateRetrying}}}, "b")
+			r.acts(admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route", States: []outbox.State{outbox.StateRetrying}}}, "b")
 			r.expect(lease, "b")
 		}},
 		{name: "without a lease it is remembered", run: func(r *storeRig[Tx]) {
@@ -184,7 +184,7 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			got := r.expect(lease, "a", "b")
 			r.settle(lease, failed(got[0]), blocked(got[1])[0])
 			r.quiet(lease)
-			failedOne := func() admin.Item { return r.list(admin.Filter{States: []stored.State{stored.StateFailed}}, 1)[0] }
+			failedOne := func() admin.Item { return r.list(admin.Filter{States: []outbox.State{outbox.StateFailed}}, 1)[0] }
 			if !failedOne().Holds {
 				r.tb.Error("it is not shown that it holds its key")
 			}
@@ -224,7 +224,7 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			} else {
 				r.settle(lease, sent(r.expect(lease, "c", "late")...)...)
 			}
-			r.acts(admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route", States: []stored.State{stored.StateDiscarded}}}, "b", "unread")
+			r.acts(admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route", States: []outbox.State{outbox.StateDiscarded}}}, "b", "unread")
 			r.expect(lease, "b", "unread")
 		}},
 		{name: "what is discarded lets its followers go", run: func(r *storeRig[Tx]) {
@@ -234,7 +234,7 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(m, message("k", "b"), message("k", "c"), later)
 			lease := r.acquire()
 			got := r.expect(lease, "a", "b", "c", "later")
-			r.settle(lease, retrying(got[0], time.Hour), blocked(got[1])[0], blocked(got[2])[0], as(stored.StateScheduled, got[3])[0])
+			r.settle(lease, retrying(got[0], time.Hour), blocked(got[1])[0], blocked(got[2])[0], as(outbox.StateScheduled, got[3])[0])
 			r.quiet(lease)
 			r.acts(admin.Request{Action: admin.Discard, Filter: admin.Filter{Places: []admin.Place{{Shard: 0, Seq: got[1].Seq}}}}, "b")
 			r.hearsNothing(lease)
@@ -294,7 +294,7 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 				0: "", relay.Keep: "", time.Hour: "", time.Nanosecond: "not all consumers of the route have an inbox", time.Millisecond: "the route's consumers remember messages for 1ms",
 			} {
 				lease := r.acquire(remembers(remember))
-				if r.list(admin.Filter{Route: "route"}, 1)[0].State != stored.StateSent {
+				if r.list(admin.Filter{Route: "route"}, 1)[0].State != outbox.StateSent {
 					r.settle(lease, sent(r.expect(lease, "a")...)...)
 				}
 				request := admin.Request{Action: admin.Replay, Filter: admin.Filter{Topic: "orders"}, DryRun: true}
@@ -332,9 +332,9 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			}
 			_, err = r.admin().Act(r.ctx, admin.Request{Action: admin.Retry, Filter: on(uuid.New())})
 			r.is(err, admin.ErrNotFound)
-			_, err = r.admin().Act(r.ctx, admin.Request{Action: admin.Retry, Filter: admin.Filter{States: []stored.State{stored.StateFailed}}})
+			_, err = r.admin().Act(r.ctx, admin.Request{Action: admin.Retry, Filter: admin.Filter{States: []outbox.State{outbox.StateFailed}}})
 			r.is(err, admin.ErrTooWide)
-			_, err = r.admin().Act(r.ctx, admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "route", States: []stored.State{stored.StateSent}}})
+			_, err = r.admin().Act(r.ctx, admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "route", States: []outbox.State{outbox.StateSent}}})
 			r.is(err, admin.ErrWrongState)
 			if entries := r.audit(); len(entries) > 0 {
 				r.tb.Errorf("recorded: %+v", entries)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -46,7 +45,7 @@ func (r *storeRig[Tx]) whole(want outbox.Message, got storage.Delivery) {
 // adminCopyTests follow a message through each state in which a store may copy it. A retry removes its
 // expiry, and so does the replay of a sent message.
 func adminCopyTests[Tx any]() []storeTest[Tx] {
-	request := func(action admin.Action, m outbox.Message, states ...stored.State) admin.Request {
+	request := func(action admin.Action, m outbox.Message, states ...outbox.State) admin.Request {
 		return admin.Request{Action: action, Filter: admin.Filter{Route: "route", IDs: []uuid.UUID{m.ID}, States: states}}
 	}
 	return []storeTest[Tx]{
@@ -75,8 +74,8 @@ func adminCopyTests[Tx any]() []storeTest[Tx] {
 		{name: "a discard of a pending message keeps all fields", run: func(r *storeRig[Tx]) {
 			m := r.enqueueFull()
 			r.close(r.acquire())
-			r.acts(request(admin.Discard, m, stored.StatePending), m.Type)
-			r.acts(request(admin.Retry, m, stored.StateDiscarded), m.Type)
+			r.acts(request(admin.Discard, m, outbox.StatePending), m.Type)
+			r.acts(request(admin.Retry, m, outbox.StateDiscarded), m.Type)
 			m.Expires = time.Time{}
 			r.whole(m, r.hears(r.acquire(), m.Type)[0])
 		}},

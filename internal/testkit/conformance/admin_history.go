@@ -11,7 +11,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -163,7 +162,7 @@ func testChanged[Tx any](r *storeRig[Tx]) {
 	r.enqueue(messages("", numbered(admin.MaxOperation+2)...)...)
 	lease := r.acquire()
 	got := r.take(lease, admin.MaxOperation+2)
-	r.settle(lease, append(as(stored.StateFailed, slices.Concat(got[:1], got[2:])...), sent(got[1])...)...)
+	r.settle(lease, append(as(outbox.StateFailed, slices.Concat(got[:1], got[2:])...), sent(got[1])...)...)
 	enough := errors.New("enough")
 	result, err := r.admin().Act(r.ctx, admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "route"}, By: "anna",
 		Progress: func(admin.Result) error { return enough }})
@@ -177,7 +176,7 @@ func testChanged[Tx any](r *storeRig[Tx]) {
 	} {
 		changes, err := r.admin().Changed(r.ctx, result.AuditID, after, 2)
 		r.ok("changed", err)
-		if !slices.EqualFunc(changes, want, func(c admin.Change, seq int64) bool { return c.Seq == seq && c.Now.State == stored.StateDiscarded }) {
+		if !slices.EqualFunc(changes, want, func(c admin.Change, seq int64) bool { return c.Seq == seq && c.Now.State == outbox.StateDiscarded }) {
 			r.tb.Errorf("after %v: %+v, want %v", after, changes, want)
 		}
 	}

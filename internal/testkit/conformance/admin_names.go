@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/routenames"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // join starts as a relay does whose route has this name and continues from. It returns the route's stored name.
@@ -60,7 +60,7 @@ func adminNameTests[Tx any]() []storeTest[Tx] {
 					r.tb.Errorf("under %q, the blocked keys are %+v, %v", name, keys, err)
 				}
 			}
-			filter := admin.Filter{Route: "second", States: []stored.State{stored.StateRetrying}}
+			filter := admin.Filter{Route: "second", States: []outbox.State{outbox.StateRetrying}}
 			result, err := r.admin().Act(r.ctx, admin.Request{Action: admin.Retry, Filter: filter, By: "ann"})
 			if err != nil || result.Counts.Routes["third"] != 1 {
 				r.tb.Errorf("the retry: %+v, %v", result, err)
@@ -99,7 +99,7 @@ func adminNameTests[Tx any]() []storeTest[Tx] {
 				r.tb.Errorf("the renamed route is now stored as %q", stored)
 			}
 			r.hasRoutes("new", "route")
-			failures := []stored.State{stored.StateFailed}
+			failures := []outbox.State{outbox.StateFailed}
 			r.lists(admin.Filter{Route: "route", States: failures})
 			r.lists(admin.Filter{Route: "new", States: failures}, "a")
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -83,7 +82,7 @@ func adminOvertakenTests[Tx any]() []storeTest[Tx] {
 			r.acts(admin.Request{Action: admin.Release, Filter: admin.Filter{Route: "route"}}, "m1")
 			r.orders(map[string]admin.Order{"m1": admin.Racing})
 			got := r.take(lease, 2)
-			r.settle(lease, as(stored.StateFailed, got[0])[0], sent(got[1])[0])
+			r.settle(lease, as(outbox.StateFailed, got[0])[0], sent(got[1])[0])
 			r.orders(map[string]admin.Order{"m1": admin.Overtaken})
 		}},
 		{name: "a message that failed under release never begins to block", run: func(r *storeRig[Tx]) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func adminRouteTests[Tx any]() []storeTest[Tx] {
@@ -98,7 +98,7 @@ func adminRouteTests[Tx any]() []storeTest[Tx] {
 			if r.routeStatus("route").Paused {
 				r.tb.Error("the new one is paused")
 			}
-			r.lists(admin.Filter{Route: "other", States: []stored.State{stored.StateFailed}}, "a")
+			r.lists(admin.Filter{Route: "other", States: []outbox.State{outbox.StateFailed}}, "a")
 		}},
 		{name: "the audit goes back in pages", run: func(r *storeRig[Tx]) {
 			r.close(r.acquire())

@@ -7,11 +7,10 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
-func (r *storeRig[Tx]) stateCount(state stored.State) admin.StateCount {
+func (r *storeRig[Tx]) stateCount(state outbox.State) admin.StateCount {
 	r.tb.Helper()
 	for _, c := range r.routeStatus("route").Parked {
 		if c.State == state {
@@ -31,21 +30,21 @@ func (r *storeRig[Tx]) later() time.Time {
 	}
 }
 
-func (r *storeRig[Tx]) actOn(action admin.Action, states ...stored.State) {
+func (r *storeRig[Tx]) actOn(action admin.Action, states ...outbox.State) {
 	r.tb.Helper()
 	r.act(admin.Request{Action: action, IncludeExpired: action == admin.Retry, Filter: admin.Filter{Route: "route", States: states}})
 }
 
 func waitingForTurn(d storage.Delivery) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: stored.StatePending, RetryAfter: time.Hour, Error: "waits for its turn in a large backlog"}
+	return storage.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Hour, Error: "waits for its turn in a large backlog"}
 }
 
 func snoozed(d storage.Delivery) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: stored.StateRetrying, RetryAfter: time.Hour, Error: "snoozed for 1h0m0s"}
+	return storage.Outcome{Delivery: d, State: outbox.StateRetrying, RetryAfter: time.Hour, Error: "snoozed for 1h0m0s"}
 }
 
 func expiredUnsent(d storage.Delivery) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: stored.StateExpired}
+	return storage.Outcome{Delivery: d, State: outbox.StateExpired}
 }
 
 func adminStateTests[Tx any]() []storeTest[Tx] {
@@ -75,13 +74,13 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 			if s.Routes[0].Backlog != 20 || len(s.Unrouted) != 1 || s.Unrouted[0].Topic != "typo" {
 				r.tb.Errorf("status %+v", s)
 			}
-			for state, want := range map[stored.State]string{stored.StatePending: "orders", admin.NoRoute: "typo"} {
-				listed := r.list(admin.Filter{States: []stored.State{state}}, 7)
+			for state, want := range map[outbox.State]string{outbox.StatePending: "orders", admin.NoRoute: "typo"} {
+				listed := r.list(admin.Filter{States: []outbox.State{state}}, 7)
 				if len(listed) != 20 || slices.ContainsFunc(listed, func(m admin.Item) bool { return m.Topic != want }) {
 					r.tb.Errorf("%d are listed as %s, want 20 of the topic %s", len(listed), state, want)
 				}
 			}
-			discard := admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "orders", States: []stored.State{stored.StatePending}}}
+			discard := admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "orders", States: []outbox.State{outbox.StatePending}}}
 			discard.Each = func(m admin.Touched) {
 				if m.Changed != (m.Shard == 0) || m.Changed == strings.Contains(m.Left, "no relay has read this shard") {
 					r.tb.Errorf("discard on shard %d: changed %t, %s", m.Shard, m.Changed, m.Left)
@@ -99,7 +98,7 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 			got := r.take(lease, 2)
 			before := r.later()
 			r.settle(lease, expiredUnsent(got[0]), expiredUnsent(got[1]))
-			if c := r.stateCount(stored.StateExpired); c.Recent != 2 || c.RecentAtLeast || c.LastAt.Before(before) {
+			if c := r.stateCount(outbox.StateExpired); c.Recent != 2 || c.RecentAtLeast || c.LastAt.Before(before) {
 				r.tb.Errorf("two have expired after %v: %+v", before, c)
 			}
 		}},
@@ -172,7 +171,7 @@ func (r *storeRig[Tx]) checkScheduledBacklog() {
 	r.enqueue(soon, late)
 	lease := r.acquire()
 	got := r.take(lease, 2)
-	r.settle(lease, storage.Outcome{Delivery: got[0], State: stored.StateScheduled}, storage.Outcome{Delivery: got[1], State: stored.StateScheduled})
+	r.settle(lease, storage.Outcome{Delivery: got[0], State: outbox.StateScheduled}, storage.Outcome{Delivery: got[1], State: outbox.StateScheduled})
 	r.close(lease)
 	for !r.later().After(soon.NotBefore) {
 		time.Sleep(10 * time.Millisecond)
@@ -188,11 +187,11 @@ func (r *storeRig[Tx]) checkQueued() {
 	got := r.take(lease, 3)
 	r.settle(lease, failed(got[0]), expiredUnsent(got[1]), waitingForTurn(got[2]))
 	r.close(lease)
-	r.actOn(admin.Discard, stored.StatePending)
+	r.actOn(admin.Discard, outbox.StatePending)
 	asked := r.later()
-	r.actOn(admin.Retry, stored.StateFailed, stored.StateExpired, stored.StateDiscarded)
+	r.actOn(admin.Retry, outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded)
 
-	c := r.stateCount(stored.StateRetrying)
+	c := r.stateCount(outbox.StateRetrying)
 	if c.Count != 3 || c.Queued != 3 || c.QueuedAt.Before(asked) || c.Oldest.Before(asked) || c.LastError != "" {
 		r.tb.Errorf("retried at %v: %+v", asked, c)
 	}
@@ -228,7 +227,7 @@ func (r *storeRig[Tx]) checkKindsOfRetrying() {
 	r.close(lease)
 	r.act(admin.Request{Action: admin.Retry, Filter: admin.Filter{Places: []admin.Place{{Seq: got[2].Seq}, {Seq: got[3].Seq}}}})
 
-	c := r.stateCount(stored.StateRetrying)
+	c := r.stateCount(outbox.StateRetrying)
 	if c.Count != 4 || c.Queued != 2 || c.Snoozed != 1 || c.LastError != "the broker refused it" || !c.Oldest.Equal(got[0].Message.CreatedAt) {
 		r.tb.Errorf("retrying: %+v", c)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -70,7 +69,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 			reports("topic typo. 2 messages")
 			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Places: []admin.Place{{Seq: 3}}}})
 			reports("topic typo. 1 message")
-			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "typo", States: []stored.State{admin.NoRoute}}})
+			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "typo", States: []outbox.State{admin.NoRoute}}})
 			reports("")
 		}},
 		{name: "lag, counts and the last error", run: func(r *storeRig[Tx]) {
@@ -89,7 +88,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 			}
 			near(r, "the oldest pending", s.OldestPending)
 			near(r, "the oldest unread", s.OldestUnread)
-			for state, want := range map[stored.State]int64{"retrying": 1, "blocked": 2, "failed": 1, "expired": 0} {
+			for state, want := range map[outbox.State]int64{"retrying": 1, "blocked": 2, "failed": 1, "expired": 0} {
 				if n, atLeast := s.Count(state); n != want || atLeast {
 					r.tb.Errorf("%s: %d (at least: %v), want %d", state, n, atLeast, want)
 				}

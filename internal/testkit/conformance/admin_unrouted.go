@@ -9,7 +9,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -52,7 +51,7 @@ func (r *storeRig[Tx]) discardUnrouted() {
 	later.NotBefore = r.now().Add(time.Hour)
 	r.enqueue(junk, message("k", "order"), later, outbox.Message{Topic: "sms", Key: "k", Type: "kept"}, junk)
 	r.tick() // an action selects only older messages
-	changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Type: "junk", States: []stored.State{admin.NoRoute}}})
+	changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Type: "junk", States: []outbox.State{admin.NoRoute}}})
 	if len(changed) != 3 {
 		r.tb.Fatalf("discarded %q, want three messages", changed)
 	}
@@ -82,7 +81,7 @@ func (r *storeRig[Tx]) discardDebt() {
 	r.lists(admin.Filter{Route: "mail"}, "moved", "junk") // MySQL gives it its number now
 	r.narrowAtOnce("mail", "orders")
 	r.tick()
-	changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "mail", States: []stored.State{admin.NoRoute}}})
+	changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "mail", States: []outbox.State{admin.NoRoute}}})
 	if len(changed) != 2 {
 		r.tb.Fatalf("discarded %q, want two messages", changed)
 	}
@@ -134,7 +133,7 @@ func (r *storeRig[Tx]) removeRoutes(names ...string) {
 
 func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 	both := []string{"orders", "sms"}
-	discarded := admin.Filter{States: []stored.State{stored.StateDiscarded}}
+	discarded := admin.Filter{States: []outbox.State{outbox.StateDiscarded}}
 	return []storeTest[Tx]{
 		{name: "a new route does not send them", run: func(r *storeRig[Tx]) {
 			r.discardUnrouted()
@@ -142,7 +141,7 @@ func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 			r.standings("all junk discarded", "all order sent", "all junk discarded", "all kept sent", "all junk discarded", "mail order pending")
 			r.lists(discarded, "junk", "junk", "junk")
 			s := r.routeStatus("all")
-			if n, _ := s.Count(stored.StateDiscarded); n != 3 || s.Pending != 0 {
+			if n, _ := s.Count(outbox.StateDiscarded); n != 3 || s.Pending != 0 {
 				r.tb.Errorf("status %+v", s)
 			}
 		}},
@@ -155,7 +154,7 @@ func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 			r.discardUnrouted()
 			r.close(r.acquire(route("mail"), topics(both...)))
 			r.standings("mail order pending", "mail kept pending")
-			r.lists(admin.Filter{States: []stored.State{stored.StatePending}}, "order", "kept")
+			r.lists(admin.Filter{States: []outbox.State{outbox.StatePending}}, "order", "kept")
 			r.lists(discarded, "junk", "junk", "junk")
 			if s := r.routeStatus("mail"); s.Pending != 2 {
 				r.tb.Errorf("status %+v", s)
@@ -167,7 +166,7 @@ func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 			r.relaySends("mail", both, "order", "kept")
 			r.act(admin.Request{Action: admin.Retry, Filter: admin.Filter{Places: []admin.Place{{Seq: 1}}}})
 			got := r.expect(r.acquire(route("mail"), topics(both...)), "junk")
-			if d := got[0]; d.State != stored.StatePending || string(d.Message.Payload) != "text" {
+			if d := got[0]; d.State != outbox.StatePending || string(d.Message.Payload) != "text" {
 				r.tb.Errorf("after the retry: %+v", d)
 			}
 		}},
@@ -204,7 +203,7 @@ func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 			r.lists(admin.Filter{Route: "behind"}, "owed") // MySQL gives it its number now
 			r.narrowAtOnce("mail", "orders")
 			r.tick()
-			changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "sms", States: []stored.State{admin.NoRoute}}})
+			changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "sms", States: []outbox.State{admin.NoRoute}}})
 			if len(changed) != 1 {
 				r.tb.Fatalf("discarded %q, want one message", changed)
 			}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -198,7 +198,7 @@ func retentionTests[Tx any]() []storeTest[Tx] {
 			}
 			r.clean(atOnce)
 			again := r.expect(lease, "a")
-			if again[0].State != stored.StatePending || string(again[0].Message.Payload) != string(got[0].Message.Payload) {
+			if again[0].State != outbox.StatePending || string(again[0].Message.Payload) != string(got[0].Message.Payload) {
 				r.tb.Fatalf("it came as %s (%s) with %q", again[0].State, again[0].Error, again[0].Message.Payload)
 			}
 			r.settle(lease, sent(again...)...)
@@ -240,7 +240,7 @@ func retentionModel[Tx any](t *testing.T, factory Factory[Tx]) {
 					var outcomes []storage.Outcome
 					for i := range hand {
 						switch d := hand[i]; {
-						case d.State != stored.StatePending:
+						case d.State != outbox.StatePending:
 							t.Fatalf("%s came as %s: %s", d.Message.Type, d.State, d.Error)
 						case random.IntN(3) == 0:
 							outcomes = append(outcomes, retrying(d, time.Duration(random.IntN(3))*time.Millisecond))
@@ -270,7 +270,7 @@ func retentionModel[Tx any](t *testing.T, factory Factory[Tx]) {
 					t.Fatalf("%v did not come: %v", unsent, err)
 				}
 				for _, d := range got {
-					if d.State != stored.StatePending || !unsent[d.Message.Type] {
+					if d.State != outbox.StatePending || !unsent[d.Message.Type] {
 						t.Fatalf("%s came as %s: %s", d.Message.Type, d.State, d.Error)
 					}
 					delete(unsent, d.Message.Type)
@@ -293,7 +293,7 @@ func blockBehind(outcomes []storage.Outcome, unsent map[string]bool) []storage.O
 			outcomes[i] = blocked(o.Delivery)[0]
 			unsent[o.Delivery.Message.Type] = true
 		}
-		closed[key] = closed[key] || o.State != stored.StateSent
+		closed[key] = closed[key] || o.State != outbox.StateSent
 	}
 	return outcomes
 }

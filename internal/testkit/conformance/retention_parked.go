@@ -6,7 +6,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -33,14 +33,14 @@ func parkedRetentionTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(all...)
 			lease := r.acquire()
 			got := r.take(lease, 4)
-			r.settle(lease, retrying(got[0], time.Second), blocked(got[1])[0], blocked(got[2])[0], as(stored.StateScheduled, got[3])[0])
+			r.settle(lease, retrying(got[0], time.Second), blocked(got[1])[0], blocked(got[2])[0], as(outbox.StateScheduled, got[3])[0])
 			r.clean(atOnce)
 			r.states("m1 retrying", "m2 blocked", "m3 blocked", "m4 scheduled")
 			whole := func(names ...string) {
 				r.tb.Helper()
 				got := r.expect(lease, names...)
 				for _, d := range got {
-					if d.State != stored.StatePending || string(d.Message.Payload) != "payload of "+d.Message.Type {
+					if d.State != outbox.StatePending || string(d.Message.Payload) != "payload of "+d.Message.Type {
 						r.tb.Fatalf("%s came as %s (%s) with %q", d.Message.Type, d.State, d.Error, d.Message.Payload)
 					}
 				}
@@ -77,7 +77,7 @@ func parkedRetentionTests[Tx any]() []storeTest[Tx] {
 			}
 			r.clean(atOnce)
 			all := r.take(lease, 2)
-			r.settle(lease, as(stored.StateFailed, all[0])[0], sent(all[1])[0])
+			r.settle(lease, as(outbox.StateFailed, all[0])[0], sent(all[1])[0])
 			r.clean(atOnce)
 			r.states()
 		}},
@@ -102,11 +102,11 @@ func parkedRetentionTests[Tx any]() []storeTest[Tx] {
 				}
 				r.clean(relay.Retention{Sent: time.Nanosecond, Failed: relay.Keep})
 				if action == admin.Discard {
-					r.settle(lease, as(stored.StateDiscarded, r.expect(lease, "m2")...)...)
+					r.settle(lease, as(outbox.StateDiscarded, r.expect(lease, "m2")...)...)
 				}
 			}
 			d := r.expect(lease, "m2")[0]
-			if d.State != stored.StatePending || string(d.Message.Payload) != "payload of m2" {
+			if d.State != outbox.StatePending || string(d.Message.Payload) != "payload of m2" {
 				r.tb.Fatalf("it came as %s (%s) with %q", d.State, d.Error, d.Message.Payload)
 			}
 		}},
@@ -114,11 +114,11 @@ func parkedRetentionTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(messages("k", "a", "b")...)
 			lease := r.acquire()
 			got := r.expect(lease, "a", "b")
-			r.settle(lease, as(stored.StateExpired, got[0])[0], retrying(got[1], time.Hour))
+			r.settle(lease, as(outbox.StateExpired, got[0])[0], retrying(got[1], time.Hour))
 			if n := len(r.operate(admin.Operation{Action: admin.Discard, Route: "route", Seqs: []int64{got[1].Seq}})); n != 1 {
 				r.tb.Fatalf("%d messages are discarded", n)
 			}
-			r.settle(lease, as(stored.StateDiscarded, r.expect(lease, "b")...)...)
+			r.settle(lease, as(outbox.StateDiscarded, r.expect(lease, "b")...)...)
 			r.clean(relay.Retention{Sent: time.Hour, Failed: time.Nanosecond})
 			r.states("a expired", "b discarded")
 			r.clean(relay.Retention{Sent: time.Nanosecond, Failed: relay.Keep})

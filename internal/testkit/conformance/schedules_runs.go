@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // isRun checks that the delivery has exactly the message of the run.
@@ -65,7 +66,7 @@ func (f *scheduleFixture[Tx]) receiveTwo() *callFixture[Tx] {
 // holdsKey checks whether m1, which has failed, blocks its key.
 func (f *callFixture[Tx]) holdsKey(want bool) {
 	f.tb.Helper()
-	if s := f.standing(stored.StateFailed); s.Holds != want {
+	if s := f.standing(outbox.StateFailed); s.Holds != want {
 		f.tb.Errorf("m1 blocks its key: %t, want %t", s.Holds, want)
 	}
 }
@@ -87,8 +88,8 @@ func (f *scheduleFixture[Tx]) testFailedCall() {
 	c.leave(time.Hour)
 	holder := c.holder(hold(true))
 	c.end(failed(c.m1))
-	c.settles(holder, "m1", stored.StateFailed)
-	c.settles(holder, "m2", stored.StatePending)
+	c.settles(holder, "m1", outbox.StateFailed)
+	c.settles(holder, "m2", outbox.StatePending)
 	c.holdsKey(false)
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 )
@@ -32,7 +31,7 @@ func dueTests[Tx any]() []storeTest[Tx] {
 			r.tb.Fatalf("handed out %v early", early)
 		}
 	}
-	state := func(r *storeRig[Tx], d storage.Delivery, want stored.State, parked bool) {
+	state := func(r *storeRig[Tx], d storage.Delivery, want outbox.State, parked bool) {
 		r.tb.Helper()
 		if d.State != want || d.Parked != parked {
 			r.tb.Fatalf("%s came as state %q, parked %v; want %q, %v", d.Message.Type, d.State, d.Parked, want, parked)
@@ -73,14 +72,14 @@ func dueTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(s, message("k", "a"))
 			lease := r.acquire()
 			got := r.expect(lease, "s", "a")
-			state(r, got[0], stored.StateScheduled, false)
-			state(r, got[1], stored.StatePending, false)
-			r.settle(lease, as(stored.StateScheduled, got[0])[0], sent(got[1])[0])
+			state(r, got[0], outbox.StateScheduled, false)
+			state(r, got[1], outbox.StatePending, false)
+			r.settle(lease, as(outbox.StateScheduled, got[0])[0], sent(got[1])[0])
 			r.close(lease)
 			lease = r.acquire(owner("two"))
 			r.closedKeys(lease, nil)
 			due := r.expect(lease, "s")[0]
-			state(r, due, stored.StatePending, true)
+			state(r, due, outbox.StatePending, true)
 			notBefore(r, s.NotBefore)
 			if diff := differ(got[0].Message, due.Message); diff != "" {
 				r.tb.Fatalf("a scheduled message came back changed:\n%s", diff)
@@ -92,7 +91,7 @@ func dueTests[Tx any]() []storeTest[Tx] {
 			m := message("k", "a")
 			m.NotBefore = r.now().Add(-time.Minute)
 			r.enqueue(m)
-			state(r, r.expect(r.acquire(), "a")[0], stored.StatePending, false)
+			state(r, r.expect(r.acquire(), "a")[0], outbox.StatePending, false)
 		}},
 		{name: "due behind a closed key it takes its place there", run: func(r *storeRig[Tx]) {
 			s := message("k", "s")
@@ -100,8 +99,8 @@ func dueTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(s, message("k", "a"), message("k", "b"))
 			lease := r.acquire()
 			got := r.expect(lease, "s", "a", "b")
-			state(r, got[0], stored.StateScheduled, false)
-			r.settle(lease, as(stored.StateScheduled, got[0])[0], retrying(got[1], 2*later), blocked(got[2])[0])
+			state(r, got[0], outbox.StateScheduled, false)
+			r.settle(lease, as(outbox.StateScheduled, got[0])[0], retrying(got[1], 2*later), blocked(got[2])[0])
 			r.settle(lease, blocked(r.expect(lease, "s")...)...)
 			r.closedKeys(r.acquire(), map[string]int{"k": 3})
 			lease = r.acquire()
@@ -115,9 +114,9 @@ func dueTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(e, open)
 			lease := r.acquire()
 			got := r.expect(lease, "e", "later")
-			state(r, got[0], stored.StateExpired, false)
-			state(r, got[1], stored.StatePending, false)
-			r.settle(lease, as(stored.StateExpired, got[0])[0], sent(got[1])[0])
+			state(r, got[0], outbox.StateExpired, false)
+			state(r, got[1], outbox.StatePending, false)
+			r.settle(lease, as(outbox.StateExpired, got[0])[0], sent(got[1])[0])
 			r.quiet(lease)
 			r.quiet(r.acquire())
 		}},
@@ -129,8 +128,8 @@ func dueTests[Tx any]() []storeTest[Tx] {
 			got := r.expect(lease, "a", "b")
 			r.settle(lease, retrying(got[0], later+soon), blocked(got[1])[0])
 			again := r.expect(lease, "a")
-			state(r, again[0], stored.StateExpired, true)
-			r.settle(lease, as(stored.StateExpired, again...)...)
+			state(r, again[0], outbox.StateExpired, true)
+			r.settle(lease, as(outbox.StateExpired, again...)...)
 			r.expect(lease, "b")
 		}},
 		{name: "created at is the store's time", run: func(r *storeRig[Tx]) {
@@ -160,9 +159,9 @@ func dueTests[Tx any]() []storeTest[Tx] {
 			got := r.take(r.acquire(), len(all))
 			slices.SortFunc(got, func(a, b storage.Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
 			for i, d := range got {
-				want := stored.StatePending
+				want := outbox.StatePending
 				if strings.HasPrefix(d.Message.Type, "future") {
-					want = stored.StateScheduled
+					want = outbox.StateScheduled
 				}
 				state(r, d, want, false)
 				if !d.Message.NotBefore.Equal(all[i].NotBefore.Truncate(time.Microsecond)) {
@@ -250,9 +249,9 @@ func scheduledTests[Tx any]() []storeTest[Tx] {
 		{name: "due while a batch is being parked", run: func(r *storeRig[Tx]) {
 			due := r.schedule(2*delay, numbered(many)...)
 			lease := r.acquire()
-			if first := r.receive(lease, 1); first[0].State == stored.StateScheduled {
+			if first := r.receive(lease, 1); first[0].State == outbox.StateScheduled {
 				r.sleepUntil(due)
-				r.settle(lease, as(stored.StateScheduled, first...)...)
+				r.settle(lease, as(outbox.StateScheduled, first...)...)
 				r.parkScheduled(lease, many-1)
 			}
 			if got := r.sendAll(r.acquire(), many, false); !slices.Equal(got, numbered(many)) {
@@ -265,7 +264,7 @@ func scheduledTests[Tx any]() []storeTest[Tx] {
 			s := r.expect(lease, "s")[0]
 			r.sleepUntil(due)
 			r.enqueue(message("k", "late"))
-			if s.State == stored.StateScheduled {
+			if s.State == outbox.StateScheduled {
 				r.quiet(lease)
 				r.settle(lease, as(s.State, s)...)
 				r.expect(lease, "s")
@@ -277,7 +276,7 @@ func scheduledTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(message("k", "first"))
 			first := r.expect(lease, "first")[0]
 			due := r.schedule(delay, "s")
-			r.settle(lease, as(stored.StateScheduled, r.expect(lease, "s")...)...)
+			r.settle(lease, as(outbox.StateScheduled, r.expect(lease, "s")...)...)
 			r.sleepUntil(due)
 			lease = r.acquire()
 			behind := r.take(lease, 2)
@@ -307,10 +306,10 @@ func (r *storeRig[Tx]) parkScheduled(lease storage.Lease, n int) {
 	for n > 0 {
 		page := r.receive(lease, n)
 		n -= len(page)
-		if i := slices.IndexFunc(page, func(d storage.Delivery) bool { return d.State != stored.StateScheduled }); i >= 0 {
+		if i := slices.IndexFunc(page, func(d storage.Delivery) bool { return d.State != outbox.StateScheduled }); i >= 0 {
 			page, n = page[:i], 0
 		}
-		r.settle(lease, as(stored.StateScheduled, page...)...)
+		r.settle(lease, as(outbox.StateScheduled, page...)...)
 	}
 	r.close(lease)
 }
@@ -333,7 +332,7 @@ func (r *storeRig[Tx]) sendAll(lease storage.Lease, n int, singleRun bool) (orde
 		}
 		outcomes := sent(page...)
 		for i, d := range page {
-			if d.State == stored.StatePending {
+			if d.State == outbox.StatePending {
 				order = append(order, d.Message.Type)
 			} else {
 				outcomes[i] = as(d.State, d)[0]

@@ -8,7 +8,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -18,8 +17,8 @@ const parkedLimit = 64
 // fairTests test that a backlog of one kind of message does not delay the others, or make settles costly.
 func fairTests[Tx any]() []storeTest[Tx] {
 	return []storeTest[Tx]{
-		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, stored.StateSent) }},
-		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, stored.StateFailed) }},
+		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, outbox.StateSent) }},
+		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, outbox.StateFailed) }},
 		{name: "hot keys leave room for another key", run: (*storeRig[Tx]).passHotKeys},
 		{name: "hot keys leave room under a new lease", run: (*storeRig[Tx]).passInheritedHotKeys},
 		{name: "a new lease lists the parked messages", run: (*storeRig[Tx]).listParked},
@@ -50,7 +49,7 @@ func (r *storeRig[Tx]) overtakes(lease storage.Lease, name string, held *[]stora
 	return storage.Delivery{}
 }
 
-func (r *storeRig[Tx]) passBulkAction(action admin.Action, from stored.State) {
+func (r *storeRig[Tx]) passBulkAction(action admin.Action, from outbox.State) {
 	all := numbered(3 * parkedLimit)
 	r.enqueue(messages("k", all...)...)
 	lease := r.acquireLimited()
@@ -80,7 +79,7 @@ func (r *storeRig[Tx]) passBulkAction(action admin.Action, from stored.State) {
 	m := message("k", "scheduled")
 	m.NotBefore = r.now().Add(100 * time.Millisecond)
 	r.enqueue(m)
-	if d := next("scheduled"); d.State == stored.StateScheduled {
+	if d := next("scheduled"); d.State == outbox.StateScheduled {
 		r.settle(lease, as(d.State, d)...)
 		r.settle(lease, sent(next("scheduled"))...)
 	}
@@ -126,7 +125,7 @@ func (r *storeRig[Tx]) passInheritedHotKeys() {
 	holdKey := func(key string, names ...string) {
 		r.enqueue(messages(key, names...)...)
 		got := r.take(lease, len(names))
-		r.settle(lease, append(as(stored.StateFailed, got[0]), blocked(got[1:]...)...)...)
+		r.settle(lease, append(as(outbox.StateFailed, got[0]), blocked(got[1:]...)...)...)
 	}
 	for k := range keys {
 		holdKey(fmt.Sprint("hot", k), numbered(each)...)
@@ -155,7 +154,7 @@ func (r *storeRig[Tx]) interleaveTopics() {
 			r.tb.Fatalf("the cursor has %d ranges, want 2 to 12", n)
 		}
 		if r.h.Admin != nil {
-			listed := r.list(admin.Filter{States: []stored.State{stored.StatePending}}, n)
+			listed := r.list(admin.Filter{States: []outbox.State{outbox.StatePending}}, n)
 			if counted := r.routeStatus("route").Pending; counted != int64(len(want)) || len(listed) != len(want) {
 				r.tb.Fatalf("%d messages are pending and %d are listed, want %d", counted, len(listed), len(want))
 			}
@@ -179,7 +178,7 @@ func (r *storeRig[Tx]) listParked() {
 	if !lister.HadParked() {
 		r.tb.Fatal("the lease does not know that messages are parked")
 	}
-	want := func(state stored.State, after int64, limit int, want ...contract.ParkedRow) {
+	want := func(state outbox.State, after int64, limit int, want ...contract.ParkedRow) {
 		r.tb.Helper()
 		rows, err := lister.ListParked(r.ctx, string(state), after, limit)
 		r.ok("list", err)
@@ -192,8 +191,8 @@ func (r *storeRig[Tx]) listParked() {
 	}
 	headRow := contract.ParkedRow{Seq: got[0].Seq, Arrival: 1, Key: "k", Closes: true, Error: head.Error}
 	keylessRow := contract.ParkedRow{Seq: got[2].Seq, Arrival: 1, Error: keyless.Error}
-	want(stored.StatePending, 0, 10, headRow, keylessRow)
-	want(stored.StatePending, 0, 1, headRow)
-	want(stored.StatePending, headRow.Seq, 10, keylessRow)
-	want(stored.StateBlocked, 0, 10, contract.ParkedRow{Seq: got[1].Seq, Arrival: 1, Key: "k", Closes: true})
+	want(outbox.StatePending, 0, 10, headRow, keylessRow)
+	want(outbox.StatePending, 0, 1, headRow)
+	want(outbox.StatePending, headRow.Seq, 10, keylessRow)
+	want(outbox.StateBlocked, 0, 10, contract.ParkedRow{Seq: got[1].Seq, Arrival: 1, Key: "k", Closes: true})
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // keyOrderTests test that a waiting message makes the later messages of its key wait.
@@ -20,7 +20,7 @@ func keyOrderTests[Tx any]() []storeTest[Tx] {
 		{name: "parked as pending a message spends no attempt, and its key waits", run: func(r *storeRig[Tx]) {
 			lease := r.parkHead(3, pendSoon)
 			head := r.expect(lease, "m1")
-			if d := head[0]; !d.Parked || d.State != stored.StatePending || d.Attempts != 0 {
+			if d := head[0]; !d.Parked || d.State != outbox.StatePending || d.Attempts != 0 {
 				r.tb.Fatalf("it came as state %q, parked %v, %d attempts", d.State, d.Parked, d.Attempts)
 			}
 			r.settle(lease, pending(head[0], time.Hour))

@@ -6,7 +6,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // operateTests test what operators change. A change must be valid at once, and a lease that
@@ -29,7 +29,7 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			r.tb.Fatalf("%s of %s was done", action, d.Message.Type)
 		}
 	}
-	heard := func(r *storeRig[Tx], d storage.Delivery, state stored.State) storage.Outcome {
+	heard := func(r *storeRig[Tx], d storage.Delivery, state outbox.State) storage.Outcome {
 		r.tb.Helper()
 		if d.State != state || !d.Changed() || d.Place != storage.PlaceKept {
 			r.tb.Fatalf("of %s the lease hears as %q, changed %v, place %d; want %q", d.Message.Type, d.State, d.Changed(), d.Place, state)
@@ -38,7 +38,7 @@ func operateTests[Tx any]() []storeTest[Tx] {
 	}
 	stands := func(r *storeRig[Tx], d storage.Delivery, place storage.Place, attempts int) {
 		r.tb.Helper()
-		if d.State != stored.StatePending || d.Place != place || d.Attempts != attempts {
+		if d.State != outbox.StatePending || d.Place != place || d.Attempts != attempts {
 			r.tb.Fatalf("%s came as %q, place %d, with %d attempts; want pending, %d, %d", d.Message.Type, d.State, d.Place, d.Attempts, place, attempts)
 		}
 	}
@@ -75,7 +75,7 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			do(r, admin.Release, got[0])
 			refused(r, admin.Release, got[0])
 			all := r.expect(lease, "m1", "m2", "m3")
-			r.settle(lease, heard(r, all[0], stored.StateFailed), sent(all[1])[0], sent(all[2])[0])
+			r.settle(lease, heard(r, all[0], outbox.StateFailed), sent(all[1])[0], sent(all[2])[0])
 			r.quiet(lease)
 			r.closedKeys(r.acquire(hold(true)), nil)
 			do(r, admin.Retry, got[0])
@@ -98,7 +98,7 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(m)
 			lease := r.acquire()
 			got := r.expect(lease, "s")
-			r.settle(lease, as(stored.StateScheduled, got...)...)
+			r.settle(lease, as(outbox.StateScheduled, got...)...)
 			do(r, admin.Retry, got...)
 			stands(r, r.expect(lease, "s")[0], storage.PlaceNext, 0)
 		}},
@@ -108,7 +108,7 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(m)
 			lease := r.acquire()
 			got := r.expect(lease, "e")
-			r.settle(lease, as(stored.StateExpired, got...)...)
+			r.settle(lease, as(outbox.StateExpired, got...)...)
 			do(r, admin.Retry, got...)
 			stands(r, r.expect(lease, "e")[0], storage.PlaceNone, 0)
 		}},
@@ -116,7 +116,7 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			lease, got := r.parkHeadOf(4, retryHour)
 			do(r, admin.Discard, got[0], got[2])
 			all := r.expect(lease, "m1", "m2", "m3", "m4")
-			r.settle(lease, heard(r, all[0], stored.StateDiscarded), sent(all[1])[0], heard(r, all[2], stored.StateDiscarded), sent(all[3])[0])
+			r.settle(lease, heard(r, all[0], outbox.StateDiscarded), sent(all[1])[0], heard(r, all[2], outbox.StateDiscarded), sent(all[3])[0])
 			r.quiet(lease)
 			r.closedKeys(r.acquire(), nil)
 			refused(r, admin.Discard, got[0])
@@ -127,7 +127,7 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			do(r, admin.Discard, got[0])
 			lease = r.acquireFrom(r.second(), owner("two"))
 			all := r.expect(lease, "m1", "m2")
-			r.settle(lease, heard(r, all[0], stored.StateDiscarded), sent(all[1])[0])
+			r.settle(lease, heard(r, all[0], outbox.StateDiscarded), sent(all[1])[0])
 			r.closedKeys(r.acquire(owner("two")), nil)
 		}},
 		{name: "discarded in hand it stays so, unless it was sent", run: func(r *storeRig[Tx]) {
@@ -136,10 +136,10 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			do(r, admin.Discard, m1...)
 			r.settle(lease, retrying(m1[0], time.Hour))
 			all := r.expect(lease, "m1", "m2", "m3")
-			r.settle(lease, heard(r, all[0], stored.StateDiscarded))
+			r.settle(lease, heard(r, all[0], outbox.StateDiscarded))
 			do(r, admin.Discard, all[1:]...)
 			r.settle(lease, sent(all[1])[0], blocked(all[2])[0])
-			r.settle(lease, heard(r, r.expect(lease, "m3")[0], stored.StateDiscarded))
+			r.settle(lease, heard(r, r.expect(lease, "m3")[0], outbox.StateDiscarded))
 			r.quiet(lease)
 			r.closedKeys(r.acquire(), nil)
 			refused(r, admin.Retry, all[1]) // the message is gone

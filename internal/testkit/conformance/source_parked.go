@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // parkedTests test that a parked message stays unchanged and comes back when it is due.
@@ -14,7 +14,7 @@ func parkedTests[Tx any]() []storeTest[Tx] {
 		if diff := differ(want.Message, got.Message); diff != "" {
 			r.tb.Fatalf("a parked message came back changed:\n%s", diff)
 		}
-		if !got.Parked || got.State != stored.StatePending || got.Attempts != attempts || got.Seq != want.Seq {
+		if !got.Parked || got.State != outbox.StatePending || got.Attempts != attempts || got.Seq != want.Seq {
 			r.tb.Fatalf("it came as state %q, parked %v, %d attempts, number %d; want pending, parked, %d, %d",
 				got.State, got.Parked, got.Attempts, got.Seq, attempts, want.Seq)
 		}
@@ -52,10 +52,10 @@ func parkedTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(messages("", numbered(6)...)...)
 			lease := r.acquire()
 			got := r.expect(lease, numbered(6)...)
-			r.settle(lease, failed(got[0]), as(stored.StateExpired, got[1])[0], sent(got[2])[0],
+			r.settle(lease, failed(got[0]), as(outbox.StateExpired, got[1])[0], sent(got[2])[0],
 				retrying(got[3], 0), retrying(got[4], 0), retrying(got[5], 0))
 			parked := r.take(lease, 3)
-			r.settle(lease, failed(parked[0]), as(stored.StateExpired, parked[1])[0], sent(parked[2])[0])
+			r.settle(lease, failed(parked[0]), as(outbox.StateExpired, parked[1])[0], sent(parked[2])[0])
 			r.quiet(lease)
 			fresh := r.acquire()
 			r.closedKeys(fresh, nil)

@@ -66,7 +66,7 @@ func newCallFixture[Tx any](r *storeRig[Tx]) *callFixture[Tx] {
 }
 
 func (f *callFixture[Tx]) leased(length time.Duration) storage.Outcome {
-	return storage.Outcome{Delivery: f.m1, State: stored.StatePending, RetryAfter: length, Error: f.marker}
+	return storage.Outcome{Delivery: f.m1, State: outbox.StatePending, RetryAfter: length, Error: f.marker}
 }
 
 // leave parks m1 with a lease of this length, blocks m2, and releases the shard.
@@ -95,7 +95,7 @@ func (f *callFixture[Tx]) end(outcomes ...storage.Outcome) {
 }
 
 // settles checks the holder's next delivery, and settles it with its state.
-func (f *callFixture[Tx]) settles(holder storage.Lease, name string, state stored.State) {
+func (f *callFixture[Tx]) settles(holder storage.Lease, name string, state outbox.State) {
 	f.tb.Helper()
 	d := f.expect(holder, name)[0]
 	if d.State != state {
@@ -114,9 +114,9 @@ func (f *callFixture[Tx]) applies(action admin.Action, want bool) {
 }
 
 // standing returns the standing of m1, which must have the state.
-func (f *callFixture[Tx]) standing(state stored.State) admin.Standing {
+func (f *callFixture[Tx]) standing(state outbox.State) admin.Standing {
 	f.tb.Helper()
-	items := f.list(admin.Filter{Type: "m1", States: []stored.State{state}}, 10)
+	items := f.list(admin.Filter{Type: "m1", States: []outbox.State{state}}, 10)
 	if len(items) != 1 {
 		f.tb.Fatalf("m1 is not %s", state)
 	}
@@ -147,25 +147,25 @@ func (f *callFixture[Tx]) testSuccess() {
 	}
 	f.end(sent(f.m1)...)
 	f.applies(admin.Discard, false)
-	f.settles(holder, "m1", stored.StateSent)
-	f.settles(holder, "m2", stored.StatePending)
+	f.settles(holder, "m1", outbox.StateSent)
+	f.settles(holder, "m2", outbox.StatePending)
 }
 
 func (f *callFixture[Tx]) testBatch() {
-	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: stored.StateBlocked, Error: f.marker})
+	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
 	f.renews(f.m1, f.m2)
 	f.end(sent(f.m1, f.m2)...)
 	holder := f.holder()
-	f.settles(holder, "m1", stored.StateSent)
-	f.settles(holder, "m2", stored.StateSent)
+	f.settles(holder, "m1", outbox.StateSent)
+	f.settles(holder, "m2", outbox.StateSent)
 }
 
 func (f *callFixture[Tx]) testFailedBatch() {
 	f.settle(f.lease, blocked(f.m2)...) // the follower is parked already
-	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: stored.StateBlocked, Error: f.marker})
+	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
 	f.renews(f.m1, f.m2)
 	for _, d := range []storage.Delivery{f.m1, f.m2} {
-		f.end(storage.Outcome{Delivery: d, State: stored.StatePending, RetryAfter: time.Millisecond, Error: stored.CallUndecided})
+		f.end(storage.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Millisecond, Error: stored.CallUndecided})
 	}
 	holder := f.holder()
 	for _, name := range []string{"m1", "m2"} {
@@ -185,7 +185,7 @@ func (f *callFixture[Tx]) testRetry() {
 	f.end(o) // as after a lost answer
 	f.renews()
 	f.quiet(f.holder())
-	s := f.standing(stored.StateRetrying)
+	s := f.standing(outbox.StateRetrying)
 	if s.Attempts != 1 || s.Error != o.Error || s.DueAt.Sub(f.now()) < 2*time.Hour {
 		f.tb.Errorf("m1 is %+v", s)
 	}
@@ -197,9 +197,9 @@ func (f *callFixture[Tx]) testFailure() {
 	f.leave(time.Hour)
 	holder := f.holder()
 	f.end(failed(f.m1))
-	f.settles(holder, "m1", stored.StateFailed)
-	f.settles(holder, "m2", stored.StatePending)
-	if s := f.standing(stored.StateFailed); s.Holds || s.Attempts != 1 || s.Error != failed(f.m1).Error {
+	f.settles(holder, "m1", outbox.StateFailed)
+	f.settles(holder, "m2", outbox.StatePending)
+	if s := f.standing(outbox.StateFailed); s.Holds || s.Attempts != 1 || s.Error != failed(f.m1).Error {
 		f.tb.Errorf("m1 is %+v", s)
 	}
 }
@@ -217,32 +217,32 @@ func (f *callFixture[Tx]) testRenewal() {
 	f.leave(patience)
 	before := f.now().Truncate(time.Microsecond) // as the stores report times
 	f.renews(f.m1)
-	if left := f.standing(stored.StatePending).DueAt.Sub(before); left < longTTL {
+	if left := f.standing(outbox.StatePending).DueAt.Sub(before); left < longTTL {
 		f.tb.Errorf("m1 is due in %v, want %v", left, longTTL)
 	}
 }
 
 func (f *callFixture[Tx]) testDueRow() {
 	f.leave(time.Millisecond)
-	if d := f.expect(f.holder(), "m1")[0]; d.State != stored.StatePending || d.Error != f.marker {
+	if d := f.expect(f.holder(), "m1")[0]; d.State != outbox.StatePending || d.Error != f.marker {
 		f.tb.Errorf("m1 came as %s with the error %q", d.State, d.Error)
 	}
 	f.renews()
 	f.end(failed(f.m1))
-	f.settles(f.holder(), "m1", stored.StatePending)
+	f.settles(f.holder(), "m1", outbox.StatePending)
 	f.end(sent(f.m1)...)
-	f.settles(f.holder(), "m1", stored.StateSent)
+	f.settles(f.holder(), "m1", outbox.StateSent)
 }
 
 func (f *callFixture[Tx]) testOtherMarker() {
 	// The call has lost m1 to a later handover, and still has m2.
 	later := f.leased(time.Hour)
 	later.Error = stored.CallMarker("one", "2", 0)
-	f.handBack(later, storage.Outcome{Delivery: f.m2, State: stored.StateBlocked, Error: f.marker})
+	f.handBack(later, storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
 	f.renews(f.m2)
 	f.end(failed(f.m1), failed(f.m2))
 	f.end(sent(f.m1, f.m2)...)
-	if s := f.standing(stored.StatePending); s.Error != later.Error {
+	if s := f.standing(outbox.StatePending); s.Error != later.Error {
 		f.tb.Errorf("m1 is %+v", s)
 	}
 }
@@ -252,7 +252,7 @@ func (f *callFixture[Tx]) keyWaitsForDiscardedCall() {
 	f.tb.Helper()
 	f.renews()
 	f.applies(admin.Retry, false)
-	f.end(storage.Outcome{Delivery: f.m1, State: stored.StatePending, RetryAfter: time.Hour, Error: stored.CallCutOff})
+	f.end(storage.Outcome{Delivery: f.m1, State: outbox.StatePending, RetryAfter: time.Hour, Error: stored.CallCutOff})
 	holder := f.holder()
 	f.closedKeys(holder, map[string]int{"k": 2})
 	f.quiet(holder)
@@ -262,9 +262,9 @@ func (f *callFixture[Tx]) keyWaitsForDiscardedCall() {
 		f.tb.Errorf("the blocked keys are %+v, want one that waits for m1", all.Keys)
 	}
 	f.end(failed(f.m1))
-	f.settles(holder, "m1", stored.StateDiscarded)
-	f.settles(holder, "m2", stored.StatePending)
-	if s := f.standing(stored.StateDiscarded); s.Error != "" {
+	f.settles(holder, "m1", outbox.StateDiscarded)
+	f.settles(holder, "m2", outbox.StatePending)
+	if s := f.standing(outbox.StateDiscarded); s.Error != "" {
 		f.tb.Errorf("m1 has the error %q", s.Error)
 	}
 }
@@ -276,7 +276,7 @@ func (f *callFixture[Tx]) testDiscard() {
 }
 
 func (f *callFixture[Tx]) testRetryOfFollower() {
-	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: stored.StateBlocked, Error: f.marker})
+	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
 	head := f.m1
 	f.m1 = f.m2 // for applies
 	f.applies(admin.Discard, true)
@@ -301,7 +301,7 @@ func (f *callFixture[Tx]) testRetryDuringSettleOfDiscard() {
 	both.Action = admin.Retry
 	f.operate(both)
 	f.quiet(holder)
-	f.settle(holder, as(stored.StateDiscarded, discarded...)...)
+	f.settle(holder, as(outbox.StateDiscarded, discarded...)...)
 	f.expect(holder, "m1", "m2")
 }
 
@@ -311,8 +311,8 @@ func (f *callFixture[Tx]) testSuccessAfterDiscard() {
 	f.erase(false)
 	holder := f.holder()
 	f.end(sent(f.m1)...)
-	f.settles(holder, "m1", stored.StateSent)
-	f.settles(holder, "m2", stored.StatePending)
+	f.settles(holder, "m1", outbox.StateSent)
+	f.settles(holder, "m2", outbox.StatePending)
 }
 
 func (f *callFixture[Tx]) testDiscardWithoutKey() {
@@ -323,7 +323,7 @@ func (f *callFixture[Tx]) testDiscardWithoutKey() {
 	f.applies(admin.Discard, true)
 	f.renews()
 	f.end(sent(f.m1)...)
-	f.settles(f.holder(), "m3", stored.StateSent)
+	f.settles(f.holder(), "m3", outbox.StateSent)
 }
 
 func (f *callFixture[Tx]) testErasure() {
@@ -339,8 +339,8 @@ func (f *callFixture[Tx]) testErasureAfterSuccess() {
 	f.end(sent(f.m1)...)
 	if f.erase(false) {
 		f.fenced(holder)
-		f.standing(stored.StateSent)
-		f.settles(f.holder(), "m2", stored.StatePending)
+		f.standing(outbox.StateSent)
+		f.settles(f.holder(), "m2", outbox.StatePending)
 	}
 }
 
@@ -355,5 +355,5 @@ func (f *callFixture[Tx]) testErasureOfKey() {
 	f.renews()
 	holder := f.holder()
 	f.closedKeys(holder, map[string]int{"k": 1})
-	f.settles(holder, "m2", stored.StatePending)
+	f.settles(holder, "m2", outbox.StatePending)
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // deathTests test the state that a message leaves behind if it crashes its relay.
@@ -112,7 +112,7 @@ func deathTests[Tx any]() []storeTest[Tx] {
 // kept returns the outcome with Kept set: the message stays in flight.
 func kept(o storage.Outcome) storage.Outcome {
 	o.Kept = true
-	if o.State == stored.StatePending {
+	if o.State == outbox.StatePending {
 		o.Attempts = o.Delivery.Attempts
 	}
 	return o

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -21,7 +20,7 @@ func enqueueTests[Tx any]() []storeTest[Tx] {
 				r.tb.Fatalf("numbers %d and %d do not rise", got[0].Seq, got[1].Seq)
 			}
 			for _, d := range got {
-				if d.State != stored.StatePending || d.Parked || d.Attempts != 0 {
+				if d.State != outbox.StatePending || d.Parked || d.Attempts != 0 {
 					r.tb.Fatalf("a new message came as state %q, parked %v, %d attempts", d.State, d.Parked, d.Attempts)
 				}
 			}

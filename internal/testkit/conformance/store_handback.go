@@ -9,7 +9,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -42,13 +41,13 @@ func (f *callFixture[Tx]) testHandBackOfResults() {
 	holder := f.holder()
 	f.closedKeys(holder, map[string]int{"k": 1})
 	f.quiet(holder)
-	f.standing(stored.StateSent)
+	f.standing(outbox.StateSent)
 }
 
 func (f *callFixture[Tx]) testHandBackOfDiscardedFailure() {
 	f.applies(admin.Discard, true)
 	f.handBack(retrying(f.m1, time.Millisecond))
-	f.standing(stored.StateDiscarded)
+	f.standing(outbox.StateDiscarded)
 	f.expect(f.holder(), "m2")
 }
 
@@ -59,7 +58,7 @@ func (f *callFixture[Tx]) testHandBackOfErasedCall() {
 	f.handBack(f.leased(time.Hour))
 	f.renews()
 	f.closedKeys(f.holder(), map[string]int{})
-	f.standing(stored.StateDiscarded)
+	f.standing(outbox.StateDiscarded)
 }
 
 func (f *callFixture[Tx]) testHandBackBesideLateCommit() {
@@ -98,7 +97,7 @@ func (f *callFixture[Tx]) testHandBackKeepsLaterActions() {
 	f.operate(admin.Operation{Action: admin.Replay, Route: "route", Seqs: []int64{f.m1.Seq}})
 	f.operate(admin.Operation{Action: admin.Retry, Route: "route", Seqs: []int64{f.m2.Seq}})
 	f.handBack(results...)
-	if items := f.list(admin.Filter{States: []stored.State{stored.StatePending, stored.StateRetrying}}, 10); len(items) != 2 {
+	if items := f.list(admin.Filter{States: []outbox.State{outbox.StatePending, outbox.StateRetrying}}, 10); len(items) != 2 {
 		f.tb.Fatalf("%d of the replay and the retry are left", len(items))
 	}
 }
@@ -108,7 +107,7 @@ func (f *callFixture[Tx]) testHandBackListsAnAttemptOnce() {
 	o.Class = outbox.ClassRetryable.String()
 	f.settle(f.lease, o)
 	f.handBack(o)
-	if s := f.standing(stored.StateRetrying); s.Attempts != 1 {
+	if s := f.standing(outbox.StateRetrying); s.Attempts != 1 {
 		f.tb.Errorf("m1 is %+v", s)
 	}
 	history, err := f.h.Admin.History(f.ctx, admin.Place{Seq: f.m1.Seq}, f.m1.Message.ID)

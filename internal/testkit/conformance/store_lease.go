@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // leaseTests test that one relay at a time has the lease, and that a relay without the lease
@@ -193,7 +193,7 @@ func lostLease[Tx any](r *storeRig[Tx]) {
 	for _, outcome := range []storage.Outcome{
 		sent(a)[0], retrying(a, time.Hour), failed(a), returned(a)[0],
 		sent(got[2])[0], retrying(got[3], 0), failed(got[4]),
-		as(stored.StateExpired, got[2])[0], as(stored.StateScheduled, got[3])[0],
+		as(outbox.StateExpired, got[2])[0], as(outbox.StateScheduled, got[3])[0],
 	} {
 		r.fenced(old, outcome)
 	}

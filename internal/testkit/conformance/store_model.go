@@ -11,7 +11,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -46,7 +45,7 @@ type modelMessage struct {
 	arrival   int64 // arrival number of the latest delivery from the parked set; 0: unknown
 
 	// These fields are valid only while the message is parked.
-	state    stored.State
+	state    outbox.State
 	closes   bool // the lease counts the message among those that block its key
 	changed  bool // an operator has settled the message, and the lease does not know it yet
 	due      bool // pending, retrying or scheduled, and the time has come
@@ -85,7 +84,7 @@ func (m *modelRun[Tx]) open(hold bool) {
 	closed := map[string]int{}
 	for _, x := range m.parked {
 		x.handed, x.returned = false, false
-		if !hold && x.state == stored.StateFailed {
+		if !hold && x.state == outbox.StateFailed {
 			x.closes, x.changed = false, false
 		}
 		if x.closes {
@@ -100,7 +99,7 @@ func (m *modelRun[Tx]) open(hold bool) {
 
 // closing reports whether a parked message blocks the later messages of its key.
 func (x *modelMessage) closing() bool {
-	return x.closes && x.state != stored.StateBlocked && !x.changed
+	return x.closes && x.state != outbox.StateBlocked && !x.changed
 }
 
 // place returns the place of a parked message in its key's order.
@@ -108,7 +107,7 @@ func (x *modelMessage) place() storage.Place {
 	switch {
 	case x.closes:
 		return storage.PlaceKept
-	case x.state == stored.StateScheduled:
+	case x.state == outbox.StateScheduled:
 		return storage.PlaceNext
 	default:
 		return storage.PlaceNone
@@ -134,7 +133,7 @@ func (m *modelRun[Tx]) available() (next *modelMessage, parked []*modelMessage) 
 		case x.handed:
 		case x.due || x.changed:
 			parked = append(parked, x)
-		case x.state == stored.StateBlocked && (x.key == "" || !shut[x.key] && !waits[x.key]):
+		case x.state == outbox.StateBlocked && (x.key == "" || !shut[x.key] && !waits[x.key]):
 			waits[x.key] = true
 			parked = append(parked, x)
 		}
@@ -183,7 +182,7 @@ func (m *modelRun[Tx]) receiveSome(t *rapid.T) {
 func (m *modelRun[Tx]) handedOut(d storage.Delivery) {
 	next, parked := m.available()
 	var x *modelMessage
-	state, place := stored.StatePending, storage.PlaceNext
+	state, place := outbox.StatePending, storage.PlaceNext
 	if d.Parked {
 		if i := slices.IndexFunc(parked, func(x *modelMessage) bool { return x.name == d.Message.Type }); i >= 0 {
 			x = parked[i]
@@ -195,7 +194,7 @@ func (m *modelRun[Tx]) handedOut(d storage.Delivery) {
 	} else if next != nil && next.name == d.Message.Type {
 		x = next
 		if x.far {
-			state = stored.StateScheduled
+			state = outbox.StateScheduled
 		}
 	}
 	if x == nil {
@@ -256,7 +255,7 @@ func (m *modelRun[Tx]) draw(t *rapid.T, x *modelMessage) storage.Outcome {
 	switch {
 	case m.wasReturned(x.key):
 		return returned(x.delivery)[0]
-	case x.delivery.State != stored.StatePending:
+	case x.delivery.State != outbox.StatePending:
 		return as(x.delivery.State, x.delivery)[0]
 	case m.behind(x):
 		return blocked(x.delivery)[0]
@@ -312,7 +311,7 @@ func (m *modelRun[Tx]) record(x *modelMessage, o storage.Outcome) {
 	x.handed = false
 	closes := o.Closes(m.hold)
 	switch {
-	case o.State == stored.StateSent:
+	case o.State == outbox.StateSent:
 		m.parked = without(m.parked, x)
 		m.sent = append(m.sent, x)
 		x.arrival = 0
@@ -320,17 +319,17 @@ func (m *modelRun[Tx]) record(x *modelMessage, o storage.Outcome) {
 	case x.delivery.Changed():
 		x.closes, x.changed = false, false
 		return
-	case x.parkedWhenHanded && x.state == stored.StateDiscarded:
+	case x.parkedWhenHanded && x.state == outbox.StateDiscarded:
 		x.closes, x.changed, x.attempts = closes, closes, o.Attempts
 		return
 	case !slices.Contains(m.parked, x):
 		m.parked = append(m.parked, x)
-	case x.state == stored.StateScheduled && (o.State == stored.StateBlocked || o.State == stored.StatePending):
+	case x.state == outbox.StateScheduled && (o.State == outbox.StateBlocked || o.State == outbox.StatePending):
 		m.parked = append(without(m.parked, x), x) // the message takes its place in the order now
 		x.arrival = 0
 	}
 	x.state, x.closes, x.attempts = o.State, closes, o.Attempts
-	x.due = o.RetryAfter < time.Hour && (o.State == stored.StateRetrying || o.State == stored.StatePending)
+	x.due = o.RetryAfter < time.Hour && (o.State == outbox.StateRetrying || o.State == outbox.StatePending)
 }
 
 // handOver closes the lease and acquires the next one.
@@ -366,7 +365,7 @@ func (m *modelRun[Tx]) drainAll() {
 		var outcomes []storage.Outcome
 		for _, x := range slices.Clone(m.out) {
 			o := sent(x.delivery)[0]
-			if x.delivery.State != stored.StatePending {
+			if x.delivery.State != outbox.StatePending {
 				o = as(x.delivery.State, x.delivery)[0]
 			} else if m.behind(x) {
 				o = blocked(x.delivery)[0]
@@ -378,7 +377,7 @@ func (m *modelRun[Tx]) drainAll() {
 	}
 	m.quietFor(m.lease, 5*time.Millisecond)
 	for _, x := range m.parked {
-		if x.due || x.changed || x.state == stored.StateBlocked && !slices.ContainsFunc(m.parked, func(y *modelMessage) bool { return y.key == x.key && y.closing() }) {
+		if x.due || x.changed || x.state == outbox.StateBlocked && !slices.ContainsFunc(m.parked, func(y *modelMessage) bool { return y.key == x.key && y.closing() }) {
 			m.t.Fatalf("%s of key %q is stuck as %s", x.name, x.key, x.state)
 		}
 	}
@@ -416,19 +415,19 @@ func (m *modelRun[Tx]) operateSome(t *rapid.T) {
 func (m *modelRun[Tx]) change(x *modelMessage, action admin.Action) bool {
 	parked := slices.Contains(m.parked, x)
 	switch {
-	case action == admin.Discard && parked && x.state != stored.StateDiscarded:
-		x.state, x.due, x.changed = stored.StateDiscarded, false, x.closes
-	case action == admin.Release && parked && x.state == stored.StateFailed && x.closing():
+	case action == admin.Discard && parked && x.state != outbox.StateDiscarded:
+		x.state, x.due, x.changed = outbox.StateDiscarded, false, x.closes
+	case action == admin.Release && parked && x.state == outbox.StateFailed && x.closing():
 		x.changed = true
-	case action == admin.Retry && parked && x.state != stored.StateBlocked:
-		if x.state != stored.StateScheduled && x.state != stored.StatePending {
-			x.state = stored.StateRetrying
+	case action == admin.Retry && parked && x.state != outbox.StateBlocked:
+		if x.state != outbox.StateScheduled && x.state != outbox.StatePending {
+			x.state = outbox.StateRetrying
 		}
 		x.due, x.changed, x.attempts = true, false, 0
 	case action == admin.Replay && !parked:
 		m.sent = without(m.sent, x)
 		m.parked = append(m.parked, x)
-		x.state, x.closes, x.changed, x.due, x.attempts, x.replay = stored.StatePending, false, false, true, 0, true
+		x.state, x.closes, x.changed, x.due, x.attempts, x.replay = outbox.StatePending, false, false, true, 0, true
 	default:
 		return false
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -272,21 +271,21 @@ func names(ds []storage.Delivery) []string {
 func sent(ds ...storage.Delivery) []storage.Outcome {
 	var out []storage.Outcome
 	for _, d := range ds {
-		out = append(out, storage.Outcome{Delivery: d, State: stored.StateSent, Attempts: d.Attempts + 1, BrokerID: "b-" + d.Message.Type})
+		out = append(out, storage.Outcome{Delivery: d, State: outbox.StateSent, Attempts: d.Attempts + 1, BrokerID: "b-" + d.Message.Type})
 	}
 	return out
 }
 
 func retrying(d storage.Delivery, after time.Duration) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: stored.StateRetrying, Attempts: d.Attempts + 1, RetryAfter: after, Error: "the broker refused it"}
+	return storage.Outcome{Delivery: d, State: outbox.StateRetrying, Attempts: d.Attempts + 1, RetryAfter: after, Error: "the broker refused it"}
 }
 
 func failed(d storage.Delivery) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: stored.StateFailed, Attempts: d.Attempts + 1, Error: "too large for the broker"}
+	return storage.Outcome{Delivery: d, State: outbox.StateFailed, Attempts: d.Attempts + 1, Error: "too large for the broker"}
 }
 
 // as settles messages without counting an attempt: as blocked, scheduled, expired or returned.
-func as(state stored.State, ds ...storage.Delivery) []storage.Outcome {
+func as(state outbox.State, ds ...storage.Delivery) []storage.Outcome {
 	var out []storage.Outcome
 	for _, d := range ds {
 		out = append(out, storage.Outcome{Delivery: d, State: state, Attempts: d.Attempts})
@@ -296,8 +295,8 @@ func as(state stored.State, ds ...storage.Delivery) []storage.Outcome {
 
 // pending parks a message without counting an attempt.
 func pending(d storage.Delivery, after time.Duration) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: stored.StatePending, Attempts: d.Attempts, RetryAfter: after, Error: "its destination is away"}
+	return storage.Outcome{Delivery: d, State: outbox.StatePending, Attempts: d.Attempts, RetryAfter: after, Error: "its destination is away"}
 }
 
-func blocked(ds ...storage.Delivery) []storage.Outcome  { return as(stored.StateBlocked, ds...) }
-func returned(ds ...storage.Delivery) []storage.Outcome { return as(stored.StatePending, ds...) }
+func blocked(ds ...storage.Delivery) []storage.Outcome  { return as(outbox.StateBlocked, ds...) }
+func returned(ds ...storage.Delivery) []storage.Outcome { return as(outbox.StatePending, ds...) }

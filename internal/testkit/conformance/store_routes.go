@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -235,7 +234,7 @@ func closedKeysCounted[Tx any](r *storeRig[Tx]) {
 	r.closedKeys(lease, nil)
 	d := r.expect(lease, "r1", "r2", "r3", "f1", "free", "x", "s")
 	r.settle(lease, retrying(d[0], time.Hour), blocked(d[1])[0], blocked(d[2])[0], failed(d[3]),
-		retrying(d[4], time.Hour), sent(d[5])[0], as(stored.StateScheduled, d[6])[0])
+		retrying(d[4], time.Hour), sent(d[5])[0], as(outbox.StateScheduled, d[6])[0])
 	r.closedKeys(r.acquire(hold(true)), map[string]int{"retrying": 3, "failed": 1})
 	r.closedKeys(r.acquire(hold(false)), map[string]int{"retrying": 3})
 }

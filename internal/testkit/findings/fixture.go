@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func ago(d time.Duration) time.Time { return Now.Add(-d) }
@@ -59,7 +59,7 @@ func pending(n int64, age time.Duration) change {
 	return func(r *admin.RouteStatus) { r.Pending, r.OldestPending = n, ago(age) }
 }
 
-func parked(state stored.State, n int64, age time.Duration, err string) change {
+func parked(state outbox.State, n int64, age time.Duration, err string) change {
 	return func(r *admin.RouteStatus) {
 		r.Parked = append(r.Parked, admin.StateCount{State: state, Count: n, Oldest: ago(age), LastError: err})
 	}
@@ -70,7 +70,7 @@ func counted(c admin.StateCount) change {
 }
 
 func queued(n int64, age time.Duration) change {
-	return counted(admin.StateCount{State: stored.StateRetrying, Count: n, Queued: n, Oldest: ago(age), QueuedAt: ago(age)})
+	return counted(admin.StateCount{State: outbox.StateRetrying, Count: n, Queued: n, Oldest: ago(age), QueuedAt: ago(age)})
 }
 
 func paused(age time.Duration, by, note string) change {

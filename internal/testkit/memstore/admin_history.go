@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // The limits that admin.History describes.
@@ -22,7 +22,7 @@ const (
 
 // recordAttempt keeps the class of the outcome's error. An outcome without a class is no rejected attempt.
 func (p *parked) recordAttempt(o *storage.Outcome, now time.Time) {
-	if o.State != stored.StateBlocked {
+	if o.State != outbox.StateBlocked {
 		p.class = o.Class
 	}
 	if o.Class == "" {

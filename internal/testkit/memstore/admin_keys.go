@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // BlockedKeys returns the keys that have blocked messages. It implements admin.KeyReader.
@@ -41,7 +41,7 @@ func (a *Admin) BlockedKeys(_ context.Context, route string, only []string, limi
 func (c *cursor) countHeld(held *admin.Held, upTo int) {
 	keys, messages := 0, 0
 	for key, head := range c.heads() {
-		if head.state == stored.StateFailed {
+		if head.state == outbox.StateFailed {
 			keys++
 			messages += len(c.keys[key].blocked)
 		}

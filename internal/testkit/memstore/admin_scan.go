@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/unrouted"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Scan returns the next messages of one shard of one route that match the filter. It implements
@@ -75,7 +75,7 @@ func (a *Admin) Tails(context.Context, int) (map[int]int64, error) {
 func (p *parked) standing() admin.Standing {
 	s := admin.Standing{
 		State: p.state, Attempts: p.attempts, Error: p.err, Class: p.class, ChangedAt: asStored(p.changedAt), Replay: p.message.Replay,
-		Holds: p.state == stored.StateFailed && p.blocksParked(),
+		Holds: p.state == outbox.StateFailed && p.blocksParked(),
 	}
 	switch {
 	case p.operatorSettled(): // it is due only to tell the relay what an operator did

@@ -10,9 +10,9 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timerstatus"
 	"github.com/postrider/postrider/internal/storage/unrouted"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Status returns statistics about the routes, the relays and the stored messages. It implements
@@ -63,7 +63,7 @@ func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.Rou
 	if p, ok := s.paused[name]; ok {
 		r.Paused, r.PausedAt, r.PausedBy, r.PausedNote = true, p.at, p.by, p.note
 	}
-	counts := make(map[stored.State]*admin.StateCount)
+	counts := make(map[outbox.State]*admin.StateCount)
 	var lastErrors []statecount.LastError
 	for shard := range s.shards {
 		c := s.cursors[cursorKey{name, shard}]
@@ -89,7 +89,7 @@ func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.Rou
 	for _, state := range admin.States {
 		switch count := counts[state]; {
 		case count == nil:
-		case state == stored.StatePending: // the route has read it and put it back untried
+		case state == outbox.StatePending: // the route has read it and put it back untried
 			r.Pending, r.PendingAtLeast = r.Pending+count.Count, count.AtLeast
 			setIfOlder(&r.OldestPending, count.Oldest)
 		default:
@@ -138,11 +138,11 @@ func (c *cursor) pending(log []row) (count int64, oldest, unread time.Time) {
 }
 
 // countParked adds the parked messages to the counts. It counts up to upTo messages of each state.
-func (c *cursor) countParked(r *admin.RouteStatus, counts map[stored.State]*admin.StateCount, upTo int, now time.Time) {
-	here := make(map[stored.State]int)
+func (c *cursor) countParked(r *admin.RouteStatus, counts map[outbox.State]*admin.StateCount, upTo int, now time.Time) {
+	here := make(map[outbox.State]int)
 	for _, n := range slices.Sorted(maps.Keys(c.parked)) {
 		p := c.parked[n]
-		if !p.inFlight && p.due.After(atOnce) && !p.due.After(now) && p.state != stored.StateBlocked && !p.operatorSettled() {
+		if !p.inFlight && p.due.After(atOnce) && !p.due.After(now) && p.state != outbox.StateBlocked && !p.operatorSettled() {
 			setIfOlder(&r.OldestDue, asStored(p.due))
 		}
 		if here[p.state] == upTo {
@@ -169,7 +169,7 @@ func (c *cursor) countParked(r *admin.RouteStatus, counts map[stored.State]*admi
 }
 
 // queued reports whether an operator has retried the message, and no relay has recorded anything since.
-func (p *parked) queued() bool { return p.state == stored.StateRetrying && p.retried }
+func (p *parked) queued() bool { return p.state == outbox.StateRetrying && p.retried }
 
 // addDetails adds what is special about the message's state to the count of that state.
 func (p *parked) addDetails(sum *admin.StateCount, now time.Time) {
@@ -178,11 +178,11 @@ func (p *parked) addDetails(sum *admin.StateCount, now time.Time) {
 	case p.queued():
 		sum.Queued++
 		setIfOlder(&sum.QueuedAt, changedAt)
-	case p.state == stored.StateRetrying && p.snoozed:
+	case p.state == outbox.StateRetrying && p.snoozed:
 		sum.Snoozed++
-	case p.state == stored.StateScheduled && !p.due.After(now):
+	case p.state == outbox.StateScheduled && !p.due.After(now):
 		sum.Due++
-	case p.state == stored.StateExpired:
+	case p.state == outbox.StateExpired:
 		if now.Sub(changedAt) < statecount.Recently {
 			sum.Recent++
 		}
@@ -193,7 +193,7 @@ func (p *parked) addDetails(sum *admin.StateCount, now time.Time) {
 // lastErrors returns the error with the highest number of each state, and a snooze apart from that.
 func (c *cursor) lastErrors() (all []statecount.LastError) {
 	type kind struct {
-		state   stored.State
+		state   outbox.State
 		snoozed bool
 	}
 	last := map[kind]*parked{}
@@ -212,9 +212,9 @@ func (c *cursor) lastErrors() (all []statecount.LastError) {
 // hasError reports whether the message's error is the reason why it is unsent.
 func (p *parked) hasError() bool {
 	switch p.state {
-	case stored.StatePending:
+	case outbox.StatePending:
 		return p.err != "" && !strings.HasPrefix(p.err, statecount.WaitMarker) && !strings.HasPrefix(p.err, statecount.CallMarker)
-	case stored.StateRetrying, stored.StateFailed:
+	case outbox.StateRetrying, outbox.StateFailed:
 		return p.err != "" && !p.queued()
 	}
 	return false

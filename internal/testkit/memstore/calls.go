@@ -8,6 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/handback"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // isInCall reports whether a call holds a lease on the row.
@@ -65,7 +66,7 @@ func (l *lease) RenewCalls(_ context.Context, marker string, seqs []int64) (held
 		if p.isInCall() {
 			l.cursor.setDue(p, time.Now().Add(l.claim.TTL))
 		}
-		if p.state == stored.StateBlocked || (p.state == stored.StatePending && p.isInCall()) {
+		if p.state == outbox.StateBlocked || (p.state == outbox.StatePending && p.isInCall()) {
 			held = append(held, seq)
 		}
 	}
@@ -91,17 +92,17 @@ func (l *lease) EndCalls(_ context.Context, marker string, outcomes []storage.Ou
 
 func (c *cursor) endCall(p *parked, o *storage.Outcome) {
 	switch {
-	case o.State == stored.StateSent:
+	case o.State == outbox.StateSent:
 		p.err = stored.CallSucceeded
-		if p.state != stored.StateBlocked {
+		if p.state != outbox.StateBlocked {
 			c.setState(p, p.state, p.closesKey, atOnce)
 		}
-	case p.state == stored.StateBlocked:
+	case p.state == outbox.StateBlocked:
 		p.err = o.Error
 	case !p.isInCall():
-	case p.state == stored.StatePending:
+	case p.state == outbox.StatePending:
 		c.setOutcome(p, o, p.closesKey, time.Now())
-		if o.State == stored.StateFailed && p.closesKey && !o.Closes(c.hold) {
+		if o.State == outbox.StateFailed && p.closesKey && !o.Closes(c.hold) {
 			c.setState(p, p.state, true, atOnce) // tells the holder, as an operator's release does
 		}
 	case o.Error != stored.CallCutOff: // it is discarded

@@ -10,8 +10,8 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Coverage gives the relay access to the record of which topics each route has read. The result has
@@ -108,7 +108,7 @@ func (t coverageTables) Messages(_ context.Context, shard int, in coverage.Range
 func (t coverageTables) Scheduled(_ context.Context, shard int, route string, limit int) (groups []coverage.Group, _ error) {
 	defer t.lock()()
 	for _, p := range cmp.Or(t.store.cursors[cursorKey{route, shard}], &cursor{}).parked {
-		if p.state == stored.StateScheduled && len(groups) < limit {
+		if p.state == outbox.StateScheduled && len(groups) < limit {
 			groups = append(groups, coverage.Group{Topic: p.message.Topic, All: 1})
 		}
 	}
@@ -121,7 +121,7 @@ func (t coverageTables) eachParked(shard int, route string, each func(coverage.P
 	rows := cmp.Or(t.store.cursors[cursorKey{route, shard}], &cursor{}).parked
 	for _, seq := range slices.Sorted(maps.Keys(rows)) {
 		p := rows[seq]
-		dropped := p.state == stored.StateFailed && p.err == coverage.DroppedError
+		dropped := p.state == outbox.StateFailed && p.err == coverage.DroppedError
 		if !each(coverage.Parked{Seq: seq, Topic: p.message.Topic, State: p.state, Dropped: dropped, Replay: p.message.Replay != 0}) {
 			return
 		}
@@ -140,7 +140,7 @@ func (t coverageTables) Parked(_ context.Context, shard int, route string, in co
 
 func (t coverageTables) Failed(_ context.Context, shard int, route string, limit int, each func(coverage.Parked)) error {
 	t.eachParked(shard, route, func(p coverage.Parked) bool {
-		if p.State == stored.StateFailed {
+		if p.State == outbox.StateFailed {
 			each(p)
 			limit--
 		}

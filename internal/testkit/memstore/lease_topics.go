@@ -8,7 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // chooseTopics sets the topics of a new lease. It returns what the route has passed if they change.
@@ -44,11 +44,11 @@ type parkedKeys struct{ cursor *cursor }
 func (p *parked) ordered() bool { return p.message.Key != "" && p.message.Replay == 0 }
 
 func (p *parked) waitsForTopic() bool {
-	return p.state == stored.StatePending && p.err == coverage.WaitsError
+	return p.state == outbox.StatePending && p.err == coverage.WaitsError
 }
 
 func (p *parked) closesUntilDue() bool {
-	return p.closesKey && (p.state == stored.StatePending || p.state == stored.StateRetrying)
+	return p.closesKey && (p.state == outbox.StatePending || p.state == outbox.StateRetrying)
 }
 
 func (k parkedKeys) topics(fits func(*parked) bool) []string {
@@ -71,8 +71,8 @@ func (k parkedKeys) Rejoin(context.Context) error {
 		case !p.ordered():
 		case p.waitsForTopic():
 			p.err = ""
-			k.cursor.setState(p, stored.StateBlocked, true, time.Time{})
-		case p.state == stored.StateBlocked:
+			k.cursor.setState(p, outbox.StateBlocked, true, time.Time{})
+		case p.state == outbox.StateBlocked:
 			k.cursor.setDue(p, time.Time{})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Operate applies an operator's action, and returns the sequence numbers of the messages that it
@@ -61,28 +62,28 @@ func (c *cursor) applyAction(p *parked, op *admin.Operation) bool {
 	switch action := op.Action; {
 	case action == admin.Discard && p.err == stored.CallSucceeded, action == admin.Retry && c.isInBatch(p):
 		return false
-	case action == admin.Discard && p.state != stored.StateDiscarded:
+	case action == admin.Discard && p.state != outbox.StateDiscarded:
 		due := time.Time{}
 		if p.isInCall() {
 			due = p.due
 		} else if p.closesKey {
 			due = atOnce // the lease does not know of it yet
 		}
-		c.setState(p, stored.StateDiscarded, p.closesKey, due)
-	case action == admin.Release && p.state == stored.StateFailed && p.blocksParked():
+		c.setState(p, outbox.StateDiscarded, p.closesKey, due)
+	case action == admin.Release && p.state == outbox.StateFailed && p.blocksParked():
 		c.setState(p, p.state, true, atOnce)
-	case action == admin.Retry && op.KeepNotBefore && p.state == stored.StateDiscarded && p.message.Replay == 0 && !p.closesKey && p.message.NotBefore.After(time.Now()):
+	case action == admin.Retry && op.KeepNotBefore && p.state == outbox.StateDiscarded && p.message.Replay == 0 && !p.closesKey && p.message.NotBefore.After(time.Now()):
 		p.attempts = 0
-		c.setState(p, stored.StateScheduled, false, p.message.NotBefore)
-	case action == admin.Retry && p.state != stored.StateBlocked:
-		state := stored.StateRetrying
-		if p.state == stored.StateScheduled || p.state == stored.StatePending {
+		c.setState(p, outbox.StateScheduled, false, p.message.NotBefore)
+	case action == admin.Retry && p.state != outbox.StateBlocked:
+		state := outbox.StateRetrying
+		if p.state == outbox.StateScheduled || p.state == outbox.StatePending {
 			state = p.state
 		}
 		if p.attempts = 0; !op.KeepExpires {
 			p.message.Expires = time.Time{}
 		}
-		p.retried = p.retried || state == stored.StateRetrying
+		p.retried = p.retried || state == outbox.StateRetrying
 		c.setState(p, state, p.closesKey, retriedDue)
 	default:
 		return false
@@ -110,11 +111,11 @@ func (s *Store) replay(ctx context.Context, c *cursor, op admin.Operation) ([]in
 		p := &parked{message: s.shards[op.Shard][seq-1].message, seq: seq}
 		s.replayCount++
 		p.message.Replay, p.message.Expires = s.replayCount, time.Time{}
-		c.setState(p, stored.StatePending, false, replayedDue)
+		c.setState(p, outbox.StatePending, false, replayedDue)
 	}
 	for _, seq := range first {
 		p := &parked{message: s.shards[op.Shard][seq-1].message, seq: seq}
-		c.setState(p, stored.StateScheduled, false, slices.MaxFunc([]time.Time{asStored(time.Now()), p.message.NotBefore}, time.Time.Compare))
+		c.setState(p, outbox.StateScheduled, false, slices.MaxFunc([]time.Time{asStored(time.Now()), p.message.NotBefore}, time.Time.Compare))
 	}
 	s.wake()
 	return slices.Sorted(slices.Values(append(again, first...))), err
@@ -124,7 +125,7 @@ func (s *Store) replay(ctx context.Context, c *cursor, op admin.Operation) ([]in
 func (s *Store) retire(ctx context.Context, route string) error {
 	return coverage.Retire(ctx, s.coverage(), route, func(shard int) (unsent numset.Set, _ error) {
 		for seq, p := range s.cursors[cursorKey{route, shard}].parked {
-			if p.message.Replay == 0 && p.state != stored.StateExpired && p.state != stored.StateDiscarded {
+			if p.message.Replay == 0 && p.state != outbox.StateExpired && p.state != outbox.StateDiscarded {
 				unsent.Add(seq, seq)
 			}
 		}
@@ -139,7 +140,7 @@ func (s *Store) discardPending(ctx context.Context, c *cursor, op admin.Operatio
 		return nil, err
 	}
 	for _, seq := range pending {
-		c.setState(&parked{message: s.shards[op.Shard][seq-1].message, seq: seq}, stored.StateDiscarded, false, time.Time{})
+		c.setState(&parked{message: s.shards[op.Shard][seq-1].message, seq: seq}, outbox.StateDiscarded, false, time.Time{})
 	}
 	c.pos, c.unsettled, c.revoked = progress.Pos, progress.Unsettled, true
 	return pending, nil

@@ -10,7 +10,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/inflight"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -38,7 +37,7 @@ type parked struct {
 	message   outbox.Message // with its field Replay set
 	seq       int64
 	arrival   int64 // its place in its key
-	state     stored.State
+	state     outbox.State
 	closesKey bool      // the lease counts it among the messages that keep its key closed
 	due       time.Time // zero: it becomes due only after something else has changed
 	attempts  int
@@ -56,7 +55,7 @@ type parked struct {
 // operatorSettled reports whether an operator has settled the message and the lease does not know
 // of it yet.
 func (p *parked) operatorSettled() bool {
-	return (p.state == stored.StateFailed || p.state == stored.StateDiscarded) && !p.due.IsZero()
+	return (p.state == outbox.StateFailed || p.state == outbox.StateDiscarded) && !p.due.IsZero()
 }
 
 func (p *parked) dueAtOnce() bool { return !p.due.IsZero() && !p.due.After(atOnce) }
@@ -64,7 +63,7 @@ func (p *parked) dueAtOnce() bool { return !p.due.IsZero() && !p.due.After(atOnc
 // blocksParked reports whether the blocked messages of its key wait for this one.
 func (p *parked) blocksParked() bool {
 	awaitsCall := p.due.After(atOnce) // also if it is discarded
-	return p.closesKey && p.state != stored.StateBlocked && (!p.operatorSettled() || awaitsCall)
+	return p.closesKey && p.state != outbox.StateBlocked && (!p.operatorSettled() || awaitsCall)
 }
 
 // parkedOfKey has the parked messages of one key.
@@ -75,15 +74,15 @@ type parkedOfKey struct {
 }
 
 // setState gives p a new state and a new due time. If due is the zero time, p is not due.
-func (c *cursor) setState(p *parked, state stored.State, closes bool, due time.Time) {
+func (c *cursor) setState(p *parked, state outbox.State, closes bool, due time.Time) {
 	c.removeFromKey(p)
-	waits := state == stored.StateBlocked || state == stored.StatePending
-	if p.arrival == 0 || (p.state == stored.StateScheduled && waits) {
+	waits := state == outbox.StateBlocked || state == outbox.StatePending
+	if p.arrival == 0 || (p.state == outbox.StateScheduled && waits) {
 		// The message is new here. Or it was scheduled, has become due, and takes its place only now.
 		c.lastArrival++
 		p.arrival = c.lastArrival
 	}
-	if p.message.Key == "" && state == stored.StateBlocked {
+	if p.message.Key == "" && state == outbox.StateBlocked {
 		due = atOnce // without a key there is nothing to wait for
 	}
 	p.state, p.closesKey, p.due, p.changedAt = state, closes, due, time.Now()
@@ -100,7 +99,7 @@ func (c *cursor) setState(p *parked, state stored.State, closes bool, due time.T
 		if p.blocksParked() {
 			l.parkedBlockers++
 		}
-		if state == stored.StateBlocked {
+		if state == outbox.StateBlocked {
 			i, _ := slices.BinarySearchFunc(l.blocked, p, byArrival)
 			l.blocked = slices.Insert(l.blocked, i, p)
 		}
@@ -126,7 +125,7 @@ func (c *cursor) removeFromKey(p *parked) {
 	if p.blocksParked() {
 		l.parkedBlockers--
 	}
-	if p.state == stored.StateBlocked {
+	if p.state == outbox.StateBlocked {
 		if i, found := slices.BinarySearchFunc(l.blocked, p, byArrival); found && i == 0 {
 			l.blocked[0] = nil
 			l.blocked = l.blocked[1:] // this moves none of the others
@@ -147,7 +146,7 @@ func (c *cursor) setDue(p *parked, due time.Time) {
 	p.dueVersion++
 	if !due.IsZero() && !p.inFlight {
 		q := &c.due[bandOf(due)]
-		if p.state == stored.StateScheduled && due.After(atOnce) {
+		if p.state == outbox.StateScheduled && due.After(atOnce) {
 			q = &c.scheduled
 		}
 		heap.Push(q, dueEntry{due, p.arrival, p, p.dueVersion})
@@ -183,7 +182,7 @@ func (c *cursor) prepareForLease(hold bool) {
 	c.due, c.scheduled = [inflight.Bands]dueQueue{}, nil
 	for _, p := range c.parked {
 		p.inFlight = false
-		if !hold && p.state == stored.StateFailed && p.closesKey {
+		if !hold && p.state == outbox.StateFailed && p.closesKey {
 			c.setState(p, p.state, false, time.Time{})
 		}
 		if !p.due.IsZero() {
@@ -250,7 +249,7 @@ type Parked struct {
 	Message  outbox.Message
 	Shard    int
 	Seq      int64
-	State    stored.State
+	State    outbox.State
 	Attempts int
 	Error    string
 	// Due is when the message is next handed to a relay. It is zero if the message waits for
@@ -299,7 +298,7 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 		return err
 	}
 	for _, seq := range seqs {
-		if p := l.cursor.parked[seq]; p != nil && p.state == stored.StatePending && !p.inFlight {
+		if p := l.cursor.parked[seq]; p != nil && p.state == outbox.StatePending && !p.inFlight {
 			l.cursor.recall(p)
 		}
 	}
@@ -339,7 +338,7 @@ func (l *lease) Discarded(_ context.Context, seqs []int64) (map[int64]string, er
 	defer l.store.mu.Unlock()
 	found := map[int64]string{}
 	for _, seq := range seqs {
-		if p := l.cursor.parked[seq]; p != nil && p.state == stored.StateDiscarded {
+		if p := l.cursor.parked[seq]; p != nil && p.state == outbox.StateDiscarded {
 			found[seq] = p.err
 		}
 	}

@@ -92,13 +92,13 @@ func (l *lease) collectParked(out []storage.Delivery, max int, now time.Time) (_
 }
 
 func fromParked(p *parked, leaseTakenAt, now time.Time) storage.Delivery {
-	d := storage.Delivery{Message: p.message, Seq: p.seq, State: stored.StatePending, Parked: true, Arrival: p.arrival, Attempts: p.attempts}
-	d.Retried = p.state == stored.StateRetrying && p.attempts == 0
+	d := storage.Delivery{Message: p.message, Seq: p.seq, State: outbox.StatePending, Parked: true, Arrival: p.arrival, Attempts: p.attempts}
+	d.Retried = p.state == outbox.StateRetrying && p.attempts == 0
 	d.Again = !p.due.After(leaseTakenAt) && p.changedAt.Before(leaseTakenAt)
 	switch {
 	case p.closesKey:
 		d.Place = storage.PlaceKept
-	case p.state != stored.StateScheduled:
+	case p.state != outbox.StateScheduled:
 		d.Place = storage.PlaceNone
 	}
 	if stored.IsLeftCall(p.err) || strings.HasPrefix(p.err, stored.GivingUp) {
@@ -106,11 +106,11 @@ func fromParked(p *parked, leaseTakenAt, now time.Time) storage.Delivery {
 	}
 	switch {
 	case d.Error == stored.CallSucceeded:
-		d.State = stored.StateSent
+		d.State = outbox.StateSent
 	case p.operatorSettled():
-		d.State, d.Released = p.state, p.state == stored.StateFailed
+		d.State, d.Released = p.state, p.state == outbox.StateFailed
 	case expired(&p.message, now):
-		d.State = stored.StateExpired
+		d.State = outbox.StateExpired
 	}
 	return d
 }
@@ -164,12 +164,12 @@ func (l *lease) collectLog(max int, now time.Time) (out []storage.Delivery) {
 }
 
 func fromLog(r *row, seq int64, now time.Time) storage.Delivery {
-	state := stored.StatePending
+	state := outbox.StatePending
 	switch {
 	case expired(&r.message, now):
-		state = stored.StateExpired
+		state = outbox.StateExpired
 	case r.message.NotBefore.After(now):
-		state = stored.StateScheduled
+		state = outbox.StateScheduled
 	}
 	return storage.Delivery{Message: r.message, Seq: seq, State: state}
 }

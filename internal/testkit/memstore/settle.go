@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Settle records the outcomes, all or none, and extends the lease. The error is storage.ErrFenced if
@@ -37,7 +38,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	for i := range outcomes {
 		o, d := &outcomes[i], &outcomes[i].Delivery
 		parked = parked || d.Parked
-		if o.Returned() || !d.Parked && o.State == stored.StateSent {
+		if o.Returned() || !d.Parked && o.State == outbox.StateSent {
 			continue
 		}
 		l.applyOutcome(o, now)
@@ -71,10 +72,10 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 func (l *lease) checkOutcome(o *storage.Outcome) error {
 	d := &o.Delivery
 	switch o.State {
-	case stored.StateSent, stored.StateRetrying, stored.StateFailed, stored.StateBlocked,
-		stored.StateScheduled, stored.StateExpired, stored.StatePending:
-	case stored.StateDiscarded:
-		if d.State == stored.StateDiscarded {
+	case outbox.StateSent, outbox.StateRetrying, outbox.StateFailed, outbox.StateBlocked,
+		outbox.StateScheduled, outbox.StateExpired, outbox.StatePending:
+	case outbox.StateDiscarded:
+		if d.State == outbox.StateDiscarded {
 			break
 		}
 		fallthrough
@@ -101,7 +102,7 @@ func (l *lease) applyOutcome(o *storage.Outcome, now time.Time) {
 	}
 	closes := o.Closes(l.claim.Hold)
 	switch {
-	case o.State == stored.StateSent:
+	case o.State == outbox.StateSent:
 		c.remove(p)
 		return
 	case d.Changed(): // the lease knows of the change now
@@ -112,14 +113,14 @@ func (l *lease) applyOutcome(o *storage.Outcome, now time.Time) {
 		p.inFlight = false
 		c.setState(p, p.state, false, due) // as the operator left it
 		return
-	case p.state == stored.StateDiscarded: // an operator discarded it while it was in flight
+	case p.state == outbox.StateDiscarded: // an operator discarded it while it was in flight
 		due := time.Time{}
 		if closes {
 			due = atOnce // the lease does not know of it yet
 		}
 		if stored.IsLeftCall(o.Error) {
 			p.err = o.Error
-			if o.State == stored.StatePending {
+			if o.State == outbox.StatePending {
 				due = now.Add(o.RetryAfter)
 			}
 		}
@@ -133,16 +134,16 @@ func (l *lease) applyOutcome(o *storage.Outcome, now time.Time) {
 
 func (c *cursor) setOutcome(p *parked, o *storage.Outcome, closes bool, now time.Time) {
 	p.attempts = o.Attempts
-	if o.State != stored.StateBlocked || o.Error != "" {
+	if o.State != outbox.StateBlocked || o.Error != "" {
 		p.err = o.Error
 	}
 	p.recordAttempt(o, now)
-	p.retried = p.retried && o.State == stored.StatePending && o.Class == ""
-	p.snoozed = o.State == stored.StateRetrying && o.Class == "" && strings.Contains(o.Error, statecount.SnoozeMarker)
+	p.retried = p.retried && o.State == outbox.StatePending && o.Class == ""
+	p.snoozed = o.State == outbox.StateRetrying && o.Class == "" && strings.Contains(o.Error, statecount.SnoozeMarker)
 	switch o.State {
-	case stored.StateRetrying, stored.StatePending:
+	case outbox.StateRetrying, outbox.StatePending:
 		c.setState(p, o.State, closes, now.Add(o.RetryAfter))
-	case stored.StateScheduled:
+	case outbox.StateScheduled:
 		c.setState(p, o.State, closes, p.message.NotBefore)
 	default: // blocked, failed, expired and discarded messages are not due
 		c.setState(p, o.State, closes, time.Time{})

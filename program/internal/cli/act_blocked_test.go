@@ -13,7 +13,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
@@ -130,7 +129,7 @@ func TestDiscardFreesNoMessageThatItSelects(t *testing.T) {
 			var err error
 			result, err = admin.New(o.operator).Act(t.Context(), admin.Request{
 				Action: admin.Discard, By: "test",
-				Filter: admin.Filter{Route: "one", States: []stored.State{stored.StateFailed, stored.StateBlocked}},
+				Filter: admin.Filter{Route: "one", States: []outbox.State{outbox.StateFailed, outbox.StateBlocked}},
 				Each:   func(m admin.Touched) { reported = append(reported, m.Seq) },
 				Progress: func(admin.Result) error {
 					o.runRelay()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -20,7 +19,7 @@ const overtakenWarning = "1 message has been overtaken: later messages of the sa
 // withOvertaken has two failed messages. 0/1 has been overtaken, and 0/3 is the last of its key.
 func withOvertaken(t *testing.T) idleOutbox {
 	o := sqliteOutbox(t)
-	o.fill(append(blockedKey("a", stored.StateFailed, 1), blockedKey("b", stored.StateFailed, 0)...), routeThatReleases)
+	o.fill(append(blockedKey("a", outbox.StateFailed, 1), blockedKey("b", outbox.StateFailed, 0)...), routeThatReleases)
 	return o
 }
 
@@ -63,7 +62,7 @@ func TestRetryFindsDistantLaterMessages(t *testing.T) {
 	o := sqliteOutbox(t)
 	var failed, later []outbox.Message
 	for i := range admin.MaxOperation + 100 {
-		key := blockedKey(fmt.Sprint("k", i), stored.StateFailed, i%2)
+		key := blockedKey(fmt.Sprint("k", i), outbox.StateFailed, i%2)
 		failed, later = append(failed, key[0]), append(later, key[1:]...)
 	}
 	slices.Reverse(later)

@@ -9,9 +9,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/display"
 )
 
@@ -49,7 +49,7 @@ func (a *actTable) each(m admin.Touched) {
 	if m.Left != "" {
 		cells = append(cells, "skipped: "+display.Safe(m.Left))
 		a.skipped++
-		if m.Route == "" && m.State == stored.StateDiscarded {
+		if m.Route == "" && m.State == outbox.StateDiscarded {
 			a.neverRouted++
 		}
 	} else if note := orderNotes[m.Order]; note != "" {

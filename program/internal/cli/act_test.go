@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -67,7 +66,7 @@ func (f *failing) fail(n int, reason string) {
 	f.t.Helper()
 	var outcomes []storage.Outcome
 	for _, d := range f.got[:n] {
-		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateFailed, Attempts: 1, Error: reason})
+		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: outbox.StateFailed, Attempts: 1, Error: reason})
 	}
 	f.got = f.got[n:]
 	if err := f.lease.Settle(context.Background(), outcomes); err != nil {

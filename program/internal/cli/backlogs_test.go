@@ -8,7 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestCommandsShowBacklogs(t *testing.T) {
@@ -45,16 +45,16 @@ func TestCommandsShowBacklogs(t *testing.T) {
 func TestListShowsDueTimes(t *testing.T) {
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
-		state stored.State
+		state outbox.State
 		in    time.Duration
 		wide  bool
 		want  string
 	}{
-		{stored.StateScheduled, time.Hour, false, "scheduled (due in 1h)"},
-		{stored.StateScheduled, time.Hour, true, "scheduled (due 2030-01-01T01:00:00Z)"},
-		{stored.StateScheduled, -time.Hour, false, "scheduled (due 1h ago)"},
-		{stored.StatePending, time.Hour, false, "pending (due in 1h)"},
-		{stored.StateDiscarded, time.Hour, false, "discarded"},
+		{outbox.StateScheduled, time.Hour, false, "scheduled (due in 1h)"},
+		{outbox.StateScheduled, time.Hour, true, "scheduled (due 2030-01-01T01:00:00Z)"},
+		{outbox.StateScheduled, -time.Hour, false, "scheduled (due 1h ago)"},
+		{outbox.StatePending, time.Hour, false, "pending (due in 1h)"},
+		{outbox.StateDiscarded, time.Hour, false, "discarded"},
 	} {
 		m := admin.Item{NotBefore: now.Add(c.in), Standing: admin.Standing{State: c.state, DueAt: now.Add(c.in)}}
 		if got := messageCells(&m, admin.Layout{Now: now}, c.wide)[2]; got != c.want {

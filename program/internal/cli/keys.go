@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/display"
 )
@@ -93,7 +94,7 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 	for i := range keys {
 		k := &keys[i]
 		switch why := whyStopped(s.Route(k.Route)); {
-		case k.Head != nil && k.Head.State == stored.StateFailed:
+		case k.Head != nil && k.Head.State == outbox.StateFailed:
 			failed = cmp.Or(failed, k)
 		case why != "":
 			if !slices.Contains(stopped, why) && len(stopped) < statusLines {
@@ -142,12 +143,12 @@ func mayBeInCall(head *admin.Item, now time.Time) bool {
 	if head == nil || !stored.IsLeftCall(head.Error) {
 		return false
 	}
-	return head.State == stored.StateDiscarded || head.DueAt.After(now)
+	return head.State == outbox.StateDiscarded || head.DueAt.After(now)
 }
 
 // failedAnAttempt reports whether a message, which may be nil, is retrying because of an error of its own.
 func failedAnAttempt(m *admin.Item) bool {
-	if m == nil || m.State != stored.StateRetrying {
+	if m == nil || m.State != outbox.StateRetrying {
 		return false
 	}
 	return m.Error != "" && !m.Queued && !adminview.IsSnooze(m.Error)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestCommandsExplainACallThatHasOutlivedItsShard(t *testing.T) {
@@ -15,7 +16,7 @@ func TestCommandsExplainACallThatHasOutlivedItsShard(t *testing.T) {
 		stored.CallCutOff:                "cut off by a stop",
 	} {
 		o := newServedOutbox(t, "handler:shop", threeOfAKey...)
-		o.park(storage.Outcome{State: stored.StatePending, RetryAfter: time.Hour, Error: text})
+		o.park(storage.Outcome{State: outbox.StatePending, RetryAfter: time.Hour, Error: text})
 		o.prints("keys", "(?s)"+shown+".*waits for that call", "for their turn")
 		o.prints("status", "waits for that call", "for their turn")
 		o.prints("show 0/1", shown, `\(handover`)

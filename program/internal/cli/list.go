@@ -13,9 +13,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/display"
 )
@@ -147,7 +147,7 @@ func (o *office) printPage(ctx context.Context, f admin.Filter, page admin.Page,
 func (o *office) whyPending(ctx context.Context, page admin.Page) (lines []string) {
 	routes := map[string]bool{}
 	for i := range page.Messages {
-		if m := &page.Messages[i]; m.State == stored.StatePending {
+		if m := &page.Messages[i]; m.State == outbox.StatePending {
 			routes[m.Route] = true
 		}
 	}
@@ -167,7 +167,7 @@ func (o *office) whyPending(ctx context.Context, page admin.Page) (lines []strin
 }
 
 // stateMeanings explains the states of messages that a route has passed over.
-var stateMeanings = map[stored.State]string{
+var stateMeanings = map[outbox.State]string{
 	admin.Unknown: "an older relay did not record whether it sent the message before the route's topics changed",
 	admin.Skipped: "the message is older than the route's subscription to its topic, and needs no action: another route has it, or it was discarded or has expired",
 	admin.NoRoute: "no route will send the message, because none subscribed to its topic in time",
@@ -204,8 +204,8 @@ func (o *office) noteUnrouted(ctx context.Context, f admin.Filter) {
 }
 
 // withoutRoute reports whether a quick search finds a message in this state on no route. It is only for hints.
-func (o *office) withoutRoute(ctx context.Context, f admin.Filter, state stored.State) bool {
-	f.States = []stored.State{state}
+func (o *office) withoutRoute(ctx context.Context, f admin.Filter, state outbox.State) bool {
+	f.States = []outbox.State{state}
 	page, _ := o.List(ctx, admin.Query{Filter: f, Look: 20_000})
 	return slices.ContainsFunc(page.Messages, func(m admin.Item) bool { return m.Route == "" && m.Error == "" })
 }
@@ -305,7 +305,7 @@ func (o *office) printGroups(all admin.Groups, most int, wide bool, now time.Tim
 	if all.Partial {
 		lines = append(lines, "to count all: "+o.config.Command("list --group"))
 	}
-	if g := all.Groups[0]; g.State == stored.StateFailed && g.Dropped == "" { // status has the steps for dropped messages
+	if g := all.Groups[0]; g.State == outbox.StateFailed && g.Dropped == "" { // status has the steps for dropped messages
 		lines = append(lines, display.Safe("after you have fixed the first cause: "+o.config.Command("retry --route "+cmdline.Quote(g.Route)+" --cause "+g.Cause)))
 	}
 	return printLines(o.p.Stdout, lines...)

@@ -83,9 +83,9 @@ func (o idleOutbox) settle(lease storage.Lease, n int, hold bool) {
 		got, err := lease.Receive(o.Context(), n)
 		o.check(err)
 		for _, d := range got {
-			outcome := storage.Outcome{Delivery: d, State: stored.State(d.Message.Type), RetryAfter: time.Hour}
-			if closed[d.Message.Key] && d.State == stored.StatePending {
-				outcome.State = stored.StateBlocked
+			outcome := storage.Outcome{Delivery: d, State: outbox.State(d.Message.Type), RetryAfter: time.Hour}
+			if closed[d.Message.Key] && d.State == outbox.StatePending {
+				outcome.State = outbox.StateBlocked
 			}
 			closed[d.Message.Key] = closed[d.Message.Key] || outcome.Closes(hold)
 			outcomes = append(outcomes, outcome)

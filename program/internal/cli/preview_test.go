@@ -9,7 +9,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 )
@@ -115,7 +114,7 @@ func (o idleOutbox) snapshot(filter string) outboxState {
 
 func (o idleOutbox) checkAction(line string, before outboxState) (after outboxState) {
 	dry, done := o.json(line+" --dry-run"), o.json(line+" --yes")
-	counted, states := map[admin.Ref]bool{}, map[stored.State]int64{}
+	counted, states := map[admin.Ref]bool{}, map[outbox.State]int64{}
 	for _, m := range dry.Messages {
 		if m.Left == "" {
 			counted[m.Ref] = true
@@ -129,7 +128,7 @@ func (o idleOutbox) checkAction(line string, before outboxState) (after outboxSt
 	after = o.snapshot("")
 	for ref, was := range before {
 		is := after[ref]
-		if was.State == stored.StateBlocked { // it becomes due when its key opens
+		if was.State == outbox.StateBlocked { // it becomes due when its key opens
 			is.DueAt, is.ChangedAt = was.DueAt, was.ChangedAt
 		}
 		if reflect.DeepEqual(was, is) == counted[ref] {
@@ -149,7 +148,7 @@ func (o idleOutbox) checkErase(filter string, onlySent bool, before outboxState)
 	if onlySent {
 		line += " --state sent"
 		for ref, m := range listed {
-			if m.State != stored.StateSent {
+			if m.State != outbox.StateSent {
 				delete(want, ref.Place)
 			}
 		}

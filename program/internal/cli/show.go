@@ -123,7 +123,7 @@ func (o *office) addMessageRows(ctx context.Context, t *table, d *admin.Detail, 
 	} else {
 		t.row("expires", stamp(m.Expires))
 	}
-	for _, state := range []stored.State{admin.NoRoute, stored.StateDiscarded} {
+	for _, state := range []outbox.State{admin.NoRoute, outbox.StateDiscarded} {
 		if o.withoutRoute(ctx, admin.Filter{Places: []admin.Place{d.Place}}, state) {
 			t.row("state", string(state))
 		}
@@ -209,7 +209,7 @@ func (o *office) printStandings(d *admin.Detail, layout admin.Layout) error {
 // blockerHints returns a command for each route on which the message is blocked.
 func (o *office) blockerHints(d *admin.Detail) (lines []string) {
 	for _, r := range d.Routes {
-		if r.State == stored.StateBlocked {
+		if r.State == outbox.StateBlocked {
 			keys := "keys " + cmdline.Flag("route", r.Route) + " " + cmdline.Flag("key", d.Message.Key)
 			lines = append(lines, "    "+display.Safe(o.config.Command(keys+"    # shows what it waits for, and how to free it")))
 		}
@@ -243,7 +243,7 @@ func (o *office) handlings(ctx context.Context, d *admin.Detail, layout admin.La
 	var questions []func() overview.Handling
 	for _, r := range d.Routes {
 		var handler adminview.Handler
-		if r.State == stored.StateSent {
+		if r.State == outbox.StateSent {
 			handler = adminview.HandlerOf(status(), r.Route)
 		}
 		names := set.Names(r.Route)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/display"
@@ -242,7 +242,7 @@ func routeCells(s *admin.Status, r *admin.RouteStatus) []string {
 	}
 	backlog := countCell(r.Backlog, r.PendingEstimated > 0, r.BacklogAtLeast)
 	cells := []string{display.Safe(r.Name), adminview.Brief(strings.Join(r.Topics, ","), 40), backlog, oldest, pending(r)}
-	for _, state := range []stored.State{stored.StateRetrying, stored.StateBlocked, stored.StateScheduled, stored.StateFailed, stored.StateExpired, stored.StateDiscarded} {
+	for _, state := range []outbox.State{outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded} {
 		n, more := r.Count(state)
 		if s.Knows(admin.FigureParked) {
 			cells = append(cells, countCell(n, false, more))

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -51,7 +50,7 @@ func (o *servedOutbox) park(first storage.Outcome) {
 	first.Delivery = o.got[0]
 	outcomes := []storage.Outcome{first}
 	for _, d := range o.got[1:] {
-		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: stored.StateBlocked})
+		outcomes = append(outcomes, storage.Outcome{Delivery: d, State: outbox.StateBlocked})
 	}
 	o.check(o.lease.Settle(o.Context(), outcomes))
 }
@@ -78,7 +77,7 @@ const intervention = `postrider (retry|release|discard)|to retry, release or dis
 
 func TestInAnOutageTheAdviceIsToWait(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", threeOfAKey...)
-	o.park(storage.Outcome{State: stored.StatePending, RetryAfter: time.Hour})
+	o.park(storage.Outcome{State: outbox.StatePending, RetryAfter: time.Hour})
 	o.prints("keys", "only waiting for their turn", intervention)
 	o.reportOutage()
 	o.prints("keys", "waiting for an outage to end", intervention)
@@ -93,13 +92,13 @@ func TestStatusCountsTheBlockedMessagesThatNeedAnOperator(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", msgs...)
 	var outcomes []storage.Outcome
 	for i, d := range o.got {
-		outcome := storage.Outcome{Delivery: d, State: stored.StateBlocked}
+		outcome := storage.Outcome{Delivery: d, State: outbox.StateBlocked}
 		if i%3 == 0 {
-			outcome.State, outcome.RetryAfter = stored.StatePending, time.Hour
+			outcome.State, outcome.RetryAfter = outbox.StatePending, time.Hour
 		}
 		outcomes = append(outcomes, outcome)
 	}
-	outcomes[len(outcomes)-3].State = stored.StateFailed // of a key that status does not list
+	outcomes[len(outcomes)-3].State = outbox.StateFailed // of a key that status does not list
 	o.check(o.lease.Settle(t.Context(), outcomes))
 	o.reportOutage()
 	o.prints("status", `1 message failed, and blocks its key\n +2 messages of that key will wait until you act`, "leave their messages alone")
@@ -107,7 +106,7 @@ func TestStatusCountsTheBlockedMessagesThatNeedAnOperator(t *testing.T) {
 
 func TestShowLeadsFromABlockedMessageToItsBlocker(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", threeOfAKey...)
-	o.park(storage.Outcome{State: stored.StateFailed, Attempts: 1, Error: "refused"})
+	o.park(storage.Outcome{State: outbox.StateFailed, Attempts: 1, Error: "refused"})
 	o.prints("show 0/2", `postrider keys --route shop --key k .*# shows what it waits for`, intervention)
 	o.prints("keys --route shop --key k", `(?s)0/1 +failed +refused.*postrider release 0/1`, "continue automatically")
 }
@@ -126,7 +125,7 @@ func TestTheHeaderCountsOverdueTimers(t *testing.T) {
 }
 
 func TestKeysOffersCommandsForAHeadWithAnError(t *testing.T) {
-	for state, commands := range map[stored.State][]string{stored.StateFailed: {"retry", "release", "discard"}, stored.StateRetrying: {"retry", "discard"}} {
+	for state, commands := range map[outbox.State][]string{outbox.StateFailed: {"retry", "release", "discard"}, outbox.StateRetrying: {"retry", "discard"}} {
 		for _, command := range commands {
 			o := newServedOutbox(t, "sqs://q", threeOfAKey...)
 			o.park(storage.Outcome{State: state, Attempts: 1, RetryAfter: time.Hour, Error: "no such customer"})
@@ -143,20 +142,20 @@ func TestKeysOffersCommandsForAHeadWithAnError(t *testing.T) {
 
 func TestRetriedMessagesAreQueuedAndNotAnError(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", threeOfAKey...)
-	o.park(storage.Outcome{State: stored.StateFailed, Attempts: 1, Error: "no such customer"})
+	o.park(storage.Outcome{State: outbox.StateFailed, Attempts: 1, Error: "no such customer"})
 	o.run(0, "retry --route shop --yes")
 	o.prints("status --check", "NOTE: route shop: 1 message was queued by an operator", "no such customer|"+intervention)
 }
 
 func TestExpiredMessagesGetANote(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", outbox.Message{Topic: "orders"})
-	o.park(storage.Outcome{State: stored.StateExpired})
+	o.park(storage.Outcome{State: outbox.StateExpired})
 	o.prints("status --check", "NOTE: route shop: 1 message expired in the last hour", "No problems")
 }
 
 func TestStatusSpeaksOfHandlersAndWorkers(t *testing.T) {
 	o := newServedOutbox(t, "handler:shop", threeOfAKey...)
-	o.park(storage.Outcome{State: stored.StateFailed, Attempts: 1, Error: "no such customer"})
+	o.park(storage.Outcome{State: outbox.StateFailed, Attempts: 1, Error: "no such customer"})
 	o.prints("status", `(?s)1 worker.*ERROR: handler shop: 1 message failed.*\nHANDLER `, `relay|route shop:`)
 }
 

@@ -8,13 +8,13 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/display"
 )
 
 // on returns the filter with another route and other states.
-func (f filterFlags) on(route string, states ...stored.State) filterFlags {
+func (f filterFlags) on(route string, states ...outbox.State) filterFlags {
 	f.Route, f.State = route, nil
 	for _, state := range states {
 		f.State = append(f.State, string(state))

@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -188,7 +189,7 @@ func (s *search) take(ctx context.Context, shard int, end int64) (sample, error)
 	got := sample{from: max(end-sampleSpan, 0)}
 	w, err := s.scan(ctx, admin.Scan{
 		Route: s.route, Shard: shard, After: got.from, UpTo: end, Look: sampleSpan, Limit: sampleSpan,
-		Filter: admin.Filter{States: []stored.State{stored.StateSent}},
+		Filter: admin.Filter{States: []outbox.State{outbox.StateSent}},
 	})
 	if err != nil {
 		return got, err

@@ -19,7 +19,6 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/prove/history"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -145,7 +144,7 @@ func (d *Database) count(ctx context.Context, tx *sql.Tx, key string, n int) (su
 
 // unsent returns the messages that the outbox does not count as sent.
 func (d *Database) unsent(ctx context.Context) (all []admin.Item, err error) {
-	q := admin.Query{Limit: 1000, Filter: admin.Filter{States: []stored.State{stored.StatePending, stored.StateRetrying, stored.StateBlocked, stored.StateFailed}}}
+	q := admin.Query{Limit: 1000, Filter: admin.Filter{States: []outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateFailed}}}
 	for {
 		page, err := d.admin.List(ctx, q)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Replayed says what became of the missing messages.
@@ -27,7 +28,7 @@ type Replayed struct {
 
 // Counts describes the changed messages.
 func (d *Replayed) Counts() admin.Counts {
-	return admin.Counts{States: map[stored.State]int64{stored.StateSent: int64(d.Changed)}, Expired: d.Expired, OutOfOrder: d.OutOfOrder}
+	return admin.Counts{States: map[outbox.State]int64{outbox.StateSent: int64(d.Changed)}, Expired: d.Expired, OutOfOrder: d.OutOfOrder}
 }
 
 // count adds the messages of a batch that have these numbers.

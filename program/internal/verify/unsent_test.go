@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -35,7 +34,7 @@ func (s typeAsState) Scan(ctx context.Context, scan admin.Scan) (admin.Window, e
 	w, err := s.Store.Scan(ctx, scan)
 	for i, m := range w.Items {
 		if m.Type != "" {
-			w.Items[i].State = stored.State(m.Type)
+			w.Items[i].State = outbox.State(m.Type)
 		}
 	}
 	return w, err

@@ -20,6 +20,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -241,16 +242,16 @@ func (r *Run) firstLook(ctx context.Context, shard int, items []admin.Item) erro
 func (r *Run) excuse(m *admin.Item) bool {
 	forgotten := stored.MayBeForgotten(stored.EarliestSend(m.CreatedAt, m.NotBefore), r.now(), r.check.Remembers)
 	switch {
-	case m.State == stored.StateExpired, m.State == stored.StateDiscarded:
+	case m.State == outbox.StateExpired, m.State == outbox.StateDiscarded:
 		r.NotSent++
 	case m.State == admin.NoRoute:
 		r.NotSent++
 		r.Unrouted++
-	case m.State == stored.StateSent && (r.handler.Ignores(m.Topic, m.Type) || slices.Contains(r.check.Ignores, m.Type)):
+	case m.State == outbox.StateSent && (r.handler.Ignores(m.Topic, m.Type) || slices.Contains(r.check.Ignores, m.Type)):
 		r.Ignored++
 	case m.Replay > 0 && !forgotten: // a replay repairs nothing until it arrives
 		return false
-	case m.State != stored.StateSent && m.State != admin.Unknown:
+	case m.State != outbox.StateSent && m.State != admin.Unknown:
 		r.NotSent++
 		r.Waiting++
 	case m.State == admin.Unknown, m.Expires.Equal(stored.ErasedExpires), forgotten:
@@ -335,7 +336,7 @@ func (r *Run) conclude(ctx context.Context) error {
 					delete(unseen, m.Seq)
 					switch {
 					case r.excuse(m):
-					case m.State != stored.StateSent:
+					case m.State != outbox.StateSent:
 						r.NotSent++
 						r.Replaying++
 					default:

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -125,14 +124,14 @@ func testTypeWithoutAFunctionWaits(t *testing.T, db *database, w *worker) {
 	db.enqueue(newEvent("orders", "", key, 0), refund, behind, newEvent("orders", paid, other, 0))
 	db.awaitStory("billing", other, "0")
 	expectNoFunction(db, w, "billing", refund, `topic "orders", type "order.refunded"`)
-	db.awaitStanding("billing", behind, stored.StateBlocked)
+	db.awaitStanding("billing", behind, outbox.StateBlocked)
 	db.awaitStory("billing", key, "0")
 }
 
 // expectNoFunction checks that a message waits without spending attempts, and that its error names the line to add.
 func expectNoFunction(db *database, w *worker, handler string, m outbox.Message, event string) {
 	db.t.Helper()
-	got := db.awaitStanding(handler, m, stored.StateRetrying)
+	got := db.awaitStanding(handler, m, outbox.StateRetrying)
 	problem, advice := "the handler has no function for "+event+": deploy one, or add ", w.lang.ignoreOption(m.Type)
 	if got.Attempts != 0 || !strings.Contains(got.Error, problem) || !strings.Contains(got.Error, advice) {
 		db.t.Errorf("got %+v, want no attempts, and %q and %q in the error", got, problem, advice)

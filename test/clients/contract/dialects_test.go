@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -114,7 +113,7 @@ func (db *database) list(filter ...string) []admin.Item {
 }
 
 // awaitStanding is like awaitState, but works on each database.
-func (db *database) awaitStanding(handler string, m outbox.Message, want stored.State) (got admin.Standing) {
+func (db *database) awaitStanding(handler string, m outbox.Message, want outbox.State) (got admin.Standing) {
 	db.t.Helper()
 	eventually(db.t, fmt.Sprintf("message %s of %s is %s", m.Key, m.Topic, want), func() error {
 		found := db.list("--route", db.route(handler), m.ID.String())

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -75,7 +74,7 @@ func (m doomedMessage) awaitGivenUp(db *database, workers ...*worker) {
 	t := db.t
 	t.Helper()
 	db.awaitStory(m.Topic, m.Key, "gave up 0, 1")
-	expectGiveUpCall(m.Message, 0, m.attempts+1, failure{stored.StateFailed, m.reason}, workers...)
+	expectGiveUpCall(m.Message, 0, m.attempts+1, failure{outbox.StateFailed, m.reason}, workers...)
 	var attempts, want []int
 	for _, w := range workers {
 		attempts = append(attempts, w.attemptsAlone(m.Topic, m.Key, 0)...)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 func TestGiveUpAfterCrashes(t *testing.T) {
@@ -45,7 +45,7 @@ func testKillInsideTheGiveUpFunction(t *testing.T, db *database, w *worker) {
 	db.awaitStory("billing", m.Key, "gave up 0, 1")
 	db.awaitState("sent", m)
 	for _, r := range w.receipts(giveUpOf("billing")) {
-		if !r.Failure.matches(failure{stored.StateFailed, "card declined"}) {
+		if !r.Failure.matches(failure{outbox.StateFailed, "card declined"}) {
 			t.Errorf("the give-up function got %+v, want the handler's error", r)
 		}
 	}
@@ -57,14 +57,14 @@ func testCrashIsGivenUp(_ *testing.T, db *database, w *worker) {
 	enqueueFollowers(db, poison)
 	restartUntil(db, w, poison, "sent")
 	db.awaitStory("mail", poison.Key, "gave up 0, 1")
-	expectGiveUpCall(poison, 0, 2, failure{stored.StateFailed, "crash"}, w)
+	expectGiveUpCall(poison, 0, 2, failure{outbox.StateFailed, "crash"}, w)
 }
 
 func testGiveUpFunctionThatCrashesFails(t *testing.T, db *database, w *worker) {
 	poison := givenUpWith(db.doomed("reports", "poison", fail("card declined")), db.kind.doomedInsert(), killProcess)
 	db.enqueue(poison)
 	restartUntilFailed(db, w, poison)
-	got := db.awaitStanding("reports", poison, stored.StateFailed)
+	got := db.awaitStanding("reports", poison, outbox.StateFailed)
 	if _, second, _ := strings.Cut(got.Error, bothErrors); !strings.Contains(second, "crashed") { // the first was only in memory
 		t.Errorf("the error is %q, want the function's crash in it", got.Error)
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -94,7 +93,7 @@ func testExpiriesAreGivenUp(t *testing.T, db *database, w *worker) {
 
 	for _, m := range []outbox.Message{untouched, snoozed} {
 		db.awaitStory("billing", m.Key, "gave up 0, 1")
-		expectGiveUpCall(m, 0, 1, failure{stored.StateExpired, expiredReason}, w)
+		expectGiveUpCall(m, 0, 1, failure{outbox.StateExpired, expiredReason}, w)
 	}
 	if got := w.receiptsOf("billing", untouched.Key, 0); len(got) > 0 {
 		t.Errorf("the handler got an expired message: %+v", got)
@@ -105,7 +104,7 @@ func testExpiriesAreGivenUp(t *testing.T, db *database, w *worker) {
 	db.operate("erase", erased.ID.String(), "--yes")
 	w.open("turn")
 	db.awaitStory("billing", behind.Key, "0, gave up 1, 2")
-	expectGiveUpCall(behind, 1, 1, failure{stored.StateExpired, expiredReason}, w)
+	expectGiveUpCall(behind, 1, 1, failure{outbox.StateExpired, expiredReason}, w)
 	db.awaitStory(erased.Topic, erased.Key, "0, 2")
 	w.expectNotGivenUp(erased)
 }
@@ -123,7 +122,7 @@ func testGiveUpFunctionSnoozes(t *testing.T, db *database, w *worker) {
 		t.Errorf("the handler ran alone in the attempts %v, want 1 and 2", got)
 	}
 	calls := w.receiptsOf(giveUpOf("billing"), m.Key, 0)
-	if first := calls[0]; first.Attempt != 3 || !first.Failure.matches(failure{stored.StateFailed, "card declined"}) || len(slices.Compact(calls)) != 1 {
+	if first := calls[0]; first.Attempt != 3 || !first.Failure.matches(failure{outbox.StateFailed, "card declined"}) || len(slices.Compact(calls)) != 1 {
 		t.Errorf("the give-up function got %+v, want the attempt 3 and the handler's error each time", calls)
 	}
 }
@@ -132,18 +131,18 @@ func testGiveUpFunctionFails(t *testing.T, db *database, w *worker) {
 	m := givenUpWith(message("billing", "twice", failUntil("card declined"), insert), db.kind.doomedInsert(), fail("no such order"))
 	next := numbered("billing", m.Key, 1, insert)
 	db.enqueue(m, next)
-	got := db.awaitStanding("billing", m, stored.StateFailed)
+	got := db.awaitStanding("billing", m, outbox.StateFailed)
 	first, second, _ := strings.Cut(got.Error, bothErrors)
 	if !strings.Contains(first, "card declined") || !strings.Contains(second, "no such order") || !got.Holds {
 		t.Errorf("got %+v, want both errors, and that it holds its key", got)
 	}
-	db.awaitStanding("billing", next, stored.StateBlocked)
+	db.awaitStanding("billing", next, outbox.StateBlocked)
 	db.awaitStory("billing", m.Key, "")
 
 	w.open("card declined")
 	db.operate("retry", m.ID.String(), "--yes")
 	db.awaitStory("billing", m.Key, "0, 1")
-	expectGiveUpCall(m, 0, 3, failure{stored.StateFailed, "card declined"}, w)
+	expectGiveUpCall(m, 0, 3, failure{outbox.StateFailed, "card declined"}, w)
 }
 
 // It replays the messages of the parts before it.
@@ -195,7 +194,7 @@ func testHalfwayCommitIsNotGivenUp(_ *testing.T, db *database, w *worker) {
 // expectPlainFailure waits until a message has failed with only its handler's error.
 func expectPlainFailure(db *database, w *worker, m outbox.Message, part string) {
 	db.t.Helper()
-	got := db.awaitStanding(m.Topic, m, stored.StateFailed)
+	got := db.awaitStanding(m.Topic, m, outbox.StateFailed)
 	if !strings.Contains(got.Error, part) || strings.Contains(got.Error, bothErrors) {
 		db.t.Errorf("the error of %s is %q, want one error with %q in it", m.Key, got.Error, part)
 	}

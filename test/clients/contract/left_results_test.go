@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/outbox"
 )
@@ -26,13 +25,13 @@ func TestLeftCallHasItsResultRecorded(t *testing.T) {
 		cases := []struct {
 			handler, key string
 			result       step
-			state        stored.State
+			state        outbox.State
 			attempts     int
 		}{
-			{"once", "exhausted", fail("card declined"), stored.StateFailed, 1},
-			{"mail", "permanent", reject("no such address"), stored.StateFailed, 1},
-			{"mail", "retryable", fail("mailbox full"), stored.StateRetrying, 1},
-			{"mail", "snoozed", postpone, stored.StateRetrying, 0},
+			{"once", "exhausted", fail("card declined"), outbox.StateFailed, 1},
+			{"mail", "permanent", reject("no such address"), outbox.StateFailed, 1},
+			{"mail", "retryable", fail("mailbox full"), outbox.StateRetrying, 1},
+			{"mail", "snoozed", postpone, outbox.StateRetrying, 0},
 		}
 		old := v.start(db, d)
 		calls := map[string]outbox.Message{}
@@ -57,10 +56,10 @@ func TestLeftCallHasItsResultRecorded(t *testing.T) {
 		for _, c := range cases {
 			successor.part(db, c.key, func(t *testing.T, db *database, successor *worker) {
 				m := calls[c.key]
-				if c.state == stored.StateFailed {
+				if c.state == outbox.StateFailed {
 					db.releaseKeys(m)
 				}
-				if c.state == stored.StateFailed || v.kind == task {
+				if c.state == outbox.StateFailed || v.kind == task {
 					awaitNumber(db, 1, m)
 					db.expectNumbers(m.Topic, m.Key, "1")
 				} else {
@@ -70,7 +69,7 @@ func TestLeftCallHasItsResultRecorded(t *testing.T) {
 				if got.State != c.state || got.Attempts != c.attempts || !strings.Contains(got.Error, c.result.Arg) {
 					t.Errorf("got %+v, want %+v", got, c)
 				}
-				if c.state != stored.StateFailed && time.Until(got.DueAt) < 10*time.Minute {
+				if c.state != outbox.StateFailed && time.Until(got.DueAt) < 10*time.Minute {
 					t.Errorf("the message is due at %v, want it to wait for about an hour", got.DueAt)
 				}
 				expectOneStart(m, successor, old)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // receipt is what a handler sees of a message. Before a handler takes any step, its worker prints
@@ -32,7 +32,7 @@ type receipt struct {
 }
 
 type failure struct {
-	State stored.State `json:"state"`
+	State outbox.State `json:"state"`
 	Error string       `json:"error"`
 }
 

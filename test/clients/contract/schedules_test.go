@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -36,7 +36,7 @@ func TestEachTimeOfAScheduleHasOneRun(t *testing.T) {
 		failing.stop()
 		db.setScheduleBack()
 		failing.start()
-		db.awaitRuns(stored.StateFailed)
+		db.awaitRuns(outbox.StateFailed)
 		failing.stop()
 		expectRun(first, failing)
 
@@ -48,7 +48,7 @@ func TestEachTimeOfAScheduleHasOneRun(t *testing.T) {
 		for _, w := range workers {
 			w.awaitReady()
 		}
-		db.awaitRuns(stored.StateFailed, stored.StateSent)
+		db.awaitRuns(outbox.StateFailed, outbox.StateSent)
 		for _, w := range workers {
 			w.stop()
 		}
@@ -67,10 +67,10 @@ func (db *database) setScheduleBack() {
 }
 
 // awaitRuns waits until the messages of the handler cleanup have these states, in any order.
-func (db *database) awaitRuns(want ...stored.State) {
+func (db *database) awaitRuns(want ...outbox.State) {
 	db.t.Helper()
 	eventually(db.t, "the runs", func() error {
-		var got []stored.State
+		var got []outbox.State
 		for _, item := range db.list("--route", "cleanup") {
 			got = append(got, item.Standing.State)
 		}

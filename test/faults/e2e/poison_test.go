@@ -13,7 +13,6 @@ import (
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/examples/orders/cloud"
 	"github.com/postrider/postrider/examples/orders/event"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -70,7 +69,7 @@ func TestOversizeAndUndecodable(t *testing.T) {
 		t.Fatalf("parked: %+v", parked)
 	}
 	p := parked[0]
-	if p.state != string(stored.StateFailed) || p.attempts != 1 || p.key != oversize.Key || p.bytes != len(oversize.Payload) ||
+	if p.state != string(outbox.StateFailed) || p.attempts != 1 || p.key != oversize.Key || p.bytes != len(oversize.Payload) ||
 		!strings.Contains(p.failure, fmt.Sprintf("at most %d are allowed", sqsbroker.MaxMessageBytes)) {
 		t.Errorf("parked: %+v", p)
 	}

@@ -16,7 +16,6 @@ import (
 
 	"github.com/postrider/postrider/internal/servers/installer"
 	"github.com/postrider/postrider/internal/servers/pgserver"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -55,10 +54,10 @@ func TestClocksThatDiffer(t *testing.T) {
 				`SELECT postrider.enqueue('`+p.queue+`', '{"by":"never"}', expires => clock_timestamp())`)
 			p.sent++
 			p.arrive()
-			p.settled(stored.StateFailed, 1)
-			p.settled(stored.StateExpired, 1)
+			p.settled(outbox.StateFailed, 1)
+			p.settled(outbox.StateExpired, 1)
 			p.run("retry", "--route", "default", "--since", "20m", "--yes")
-			p.settled(stored.StateFailed, 1)
+			p.settled(outbox.StateFailed, 1)
 			if got := p.run("list", "--state", "expired", "--since", "20m"); !strings.Contains(got, p.queue) {
 				t.Errorf("list --since 20m: %s", got)
 			}

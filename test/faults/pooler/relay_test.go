@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/pgbouncer"
@@ -43,7 +42,7 @@ func TestRelayAndOperatorsThroughAPooler(t *testing.T) {
 			p.sent++
 			p.put(outbox.Message{Topic: p.queue, Key: "later", NotBefore: time.Now().Add(time.Second), Payload: []byte(odd), Headers: map[string]string{"h": odd}})
 			p.arrive()
-			p.settled(stored.StateFailed, 1)
+			p.settled(outbox.StateFailed, 1)
 			p.operate()
 			r.Stop()
 			p.once()
@@ -69,9 +68,9 @@ func (p *post) operate() {
 			p.t.Errorf("%s: it lacks %q:\n%s", step.command, step.want, got)
 		}
 	}
-	p.settled(stored.StateFailed, 1) // it was tried again
+	p.settled(outbox.StateFailed, 1) // it was tried again
 	p.run("discard", "--route", "default", "--state", "failed", "--yes")
-	p.settled(stored.StateDiscarded, 1)
+	p.settled(outbox.StateDiscarded, 1)
 	p.run("pause", "default")
 	p.enqueue(10)
 	p.run("resume", "default")

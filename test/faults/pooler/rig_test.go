@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/examples/orders/awsemulator"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -137,7 +136,7 @@ func (p *post) once() {
 }
 
 // settled waits until so many messages have the state on the route.
-func (p *post) settled(state stored.State, n int) {
+func (p *post) settled(state outbox.State, n int) {
 	p.t.Helper()
 	sql := `SELECT count(*) FROM ` + pgx.Identifier{p.schema}.Sanitize() + `.messages WHERE state = $1`
 	programs.Eventually(p.t, fmt.Sprintf("%d messages are %s", n, state), nil, func() error {

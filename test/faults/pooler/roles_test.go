@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/pgbouncer"
@@ -109,13 +108,13 @@ func TestSessionsThatAreSetOddly(t *testing.T) {
 			app := connect(t, url+"&client_encoding=UTF8") // for the rest as the database has it
 			p.asAnApplication(app)
 			p.arrive()
-			p.settled(stored.StateFailed, 1)
+			p.settled(outbox.StateFailed, 1)
 			if code, out, _ := p.try("status", "--check"); code != 1 || !strings.Contains(out, "1 message failed") {
 				t.Errorf("status --check: exit code %d: %s", code, out)
 			}
 			p.run("retry", "--route", "default", "--since", "1h", "--yes")
 			p.run("list", "--state", "sent", "--since", "1h")
-			p.settled(stored.StateFailed, 1)
+			p.settled(outbox.StateFailed, 1)
 			r.Stop()
 			p.once()
 			if said := r.Output.String(); strings.Contains(said, "evil") || strings.Contains(said, "level=ERROR") || test.lease == "" && strings.Contains(said, "lease lost") {

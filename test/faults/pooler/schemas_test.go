@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/pgbouncer"
 )
@@ -36,8 +35,8 @@ func TestTwoProcessesOnTwoSchemas(t *testing.T) {
 	first = one.relay()
 	one.enqueue(50)
 	one.arrive()
-	one.settled(stored.StateFailed, 1)
-	two.settled(stored.StateFailed, 0)
+	one.settled(outbox.StateFailed, 1)
+	two.settled(outbox.StateFailed, 0)
 	first.Stop()
 	for _, p := range []*post{one, two} {
 		for body := range p.got {

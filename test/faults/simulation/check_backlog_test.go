@@ -6,7 +6,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // lookEvery is how often an operator looks at the backlog. Trends need 2 seconds.
@@ -65,9 +65,9 @@ func (l *lease) noteDeparture(began time.Duration, outcomes []storage.Outcome) {
 	d := departure{span: span{began, w.now()}}
 	for _, o := range outcomes {
 		switch o.State {
-		case stored.StateSent:
+		case outbox.StateSent:
 			d.sent++
-		case stored.StateFailed, stored.StateExpired, stored.StateScheduled: // until it was read, it counted as due
+		case outbox.StateFailed, outbox.StateExpired, outbox.StateScheduled: // until it was read, it counted as due
 			d.unsent++
 		}
 	}

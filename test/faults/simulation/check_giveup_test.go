@@ -8,7 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // A call of a give-up function is an attempt like any other. So the other rules require that it keeps its key's order,
@@ -52,13 +52,13 @@ func (c *checker) wrongFunction(index int, m *message, earlier []*attempt, a *at
 		return "is given up without such a function"
 	case a.batch > 0:
 		return "is given up in a batch"
-	case failure.State == stored.StateExpired && (m.expires == 0 || m.expires > a.from+clockGrain):
+	case failure.State == outbox.StateExpired && (m.expires == 0 || m.expires > a.from+clockGrain):
 		return "is given up as expired, before its time"
-	case failure.State == stored.StateExpired && failure.Error != expiredError:
+	case failure.State == outbox.StateExpired && failure.Error != expiredError:
 		return fmt.Sprintf("is given up as expired, with the error %q", failure.Error)
-	case failure.State == stored.StateExpired:
+	case failure.State == outbox.StateExpired:
 		return ""
-	case failure.State != stored.StateFailed:
+	case failure.State != outbox.StateFailed:
 		return "is given up as " + string(failure.State)
 	case !c.handlerMayHaveFailed(index, m, a.from):
 		return "is given up before it has failed"
@@ -107,10 +107,10 @@ func (c *checker) wrongEnding(route int, m *message, e ending) string {
 	if !r.givesUp(m.event()) || !r.takes(m.topic) || m.mayBeErased(e.at) {
 		return ""
 	}
-	if e.state == stored.StateExpired && m.isRun() { // see wrongExpiry
+	if e.state == outbox.StateExpired && m.isRun() { // see wrongExpiry
 		return ""
 	}
-	if e.state == stored.StateExpired {
+	if e.state == outbox.StateExpired {
 		return "instead of being given up"
 	}
 	if !c.giveUpMayHaveFailed(route, m, e.at) && !c.mayBeAbandoned(route, m, e.at) {
@@ -171,7 +171,7 @@ func (c *checker) givenUpCounts(route int) {
 func (c *checker) listsFailureWithoutFunction(name string) bool {
 	return slices.ContainsFunc(c.past.messages, func(m *message) bool {
 		s := c.seen.listed[listing{name, m.id}]
-		return s.State == stored.StateFailed && strings.Contains(s.Error, contract.ErrNoFunction.Error())
+		return s.State == outbox.StateFailed && strings.Contains(s.Error, contract.ErrNoFunction.Error())
 	})
 }
 

@@ -1,12 +1,12 @@
 package simulation
 
 import (
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
-func waits(s stored.State) bool {
-	return s == stored.StatePending || s == stored.StateRetrying || s == stored.StateScheduled || s == stored.StateBlocked
+func waits(s outbox.State) bool {
+	return s == outbox.StatePending || s == outbox.StateRetrying || s == outbox.StateScheduled || s == outbox.StateBlocked
 }
 
 // progress checks that no message waits, except behind a failed one that holds its key.
@@ -20,7 +20,7 @@ func (c *checker) progress() {
 			held[m.key] = held[m.key] || c.seen.listed[listing{name, m.id}].Holds && holdsKeys(c.seen.config[route]) && !m.isRun()
 		}
 		for _, m := range c.past.messages {
-			if s := c.seen.listed[listing{name, m.id}]; waits(s.State) && !(s.State == stored.StateBlocked && held[m.key]) {
+			if s := c.seen.listed[listing{name, m.id}]; waits(s.State) && !(s.State == outbox.StateBlocked && held[m.key]) {
 				c.report(violation{rule: ruleStalled, route: route, message: m}, "is still %s at %v: %s", s.State, c.seen.to, s.Error)
 			}
 		}
@@ -31,7 +31,7 @@ func (c *checker) progress() {
 func (c *checker) noFailures() {
 	for route, name := range c.served() {
 		for _, m := range c.past.messages {
-			if c.seen.listed[listing{name, m.id}].State == stored.StateFailed {
+			if c.seen.listed[listing{name, m.id}].State == outbox.StateFailed {
 				c.report(violation{rule: ruleOperator, route: route, message: m}, "stays failed after a retry and a discard")
 			}
 		}

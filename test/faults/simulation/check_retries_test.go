@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -53,7 +53,7 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 		return revival{}, false
 	}
 	last := d.actions[len(d.actions)-1]
-	wasEnded := last.was == stored.StateFailed || last.was == stored.StateDiscarded
+	wasEnded := last.was == outbox.StateFailed || last.was == outbox.StateDiscarded
 	if last.kind != admin.Retry || !wasEnded || d.first.from < last.from {
 		return revival{}, false
 	}
@@ -61,7 +61,7 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 	// A relay may not have noticed a discard before it was undone. Then the message never lost its place. A blocked
 	// one keeps it throughout a pause, or while it follows a long call.
 	unnoticed := slices.ContainsFunc(d.actions, func(a *action) bool {
-		return a.kind == admin.Discard && (last.from < a.to+actionDelay || a.was == stored.StateBlocked)
+		return a.kind == admin.Discard && (last.from < a.to+actionDelay || a.was == outbox.StateBlocked)
 	})
 	stale := d.first.by.faultIn(d.first.span)
 	return revival{m, last, d.first}, !refusedAgain && !unnoticed && !stale
@@ -73,13 +73,13 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 // Guarantee 4: "the retry of a message that no longer blocks its key".
 func parkedFirst(route int, later, earlier revival) bool {
 	parked, d := later.message.on[route].actions[0], &earlier.message.on[route]
-	discardedPending := parked.kind == admin.Discard && parked.was == stored.StatePending
-	if !discardedPending && parked.was != stored.StateExpired {
+	discardedPending := parked.kind == admin.Discard && parked.was == outbox.StatePending
+	if !discardedPending && parked.was != outbox.StateExpired {
 		return false
 	}
 	first := d.actions[0]
-	if first.was == stored.StatePending || first.was == stored.StateExpired {
-		expiredFirst := parked.was == stored.StateExpired && first.was == stored.StatePending && later.message.mayHaveExpired(first.from)
+	if first.was == outbox.StatePending || first.was == outbox.StateExpired {
+		expiredFirst := parked.was == outbox.StateExpired && first.was == outbox.StatePending && later.message.mayHaveExpired(first.from)
 		return parked.from < first.from || expiredFirst
 	}
 	return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.from < first.from && parked.from < a.to+actionDelay })

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // The run of a schedule is a message, to which the other rules apply. These are the rules that only runs have.
@@ -20,7 +20,7 @@ func (c *checker) runs(route int, keys map[string][]*message) {
 		}
 		d, v := &m.on[route], violation{rule: ruleRun, route: route, message: m}
 		for _, e := range d.endings {
-			if problem := c.wrongExpiry(route, m, e); e.state == stored.StateExpired && problem != "" {
+			if problem := c.wrongExpiry(route, m, e); e.state == outbox.StateExpired && problem != "" {
 				c.report(v, "is expired by %s at %v, although it %s", e.by.name, e.at, problem)
 			}
 		}
@@ -68,7 +68,7 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 		if did.kind != admin.Retry || did.to >= e.at {
 			continue
 		}
-		if did.was == stored.StateFailed || did.was == stored.StateExpired {
+		if did.was == outbox.StateFailed || did.was == outbox.StateExpired {
 			return "was retried"
 		}
 		retriedAt = max(retriedAt, did.to)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -162,7 +162,7 @@ func (c *checker) newestTimesRun() {
 // failedRunsHoldNothing checks what an operator sees of failed runs. The rule stalled covers the messages behind them.
 func (c *checker) failedRunsHoldNothing(route int, name string) {
 	for _, m := range c.past.messages {
-		if s := c.seen.listed[listing{name, m.id}]; m.isRun() && s.State == stored.StateFailed && s.Holds {
+		if s := c.seen.listed[listing{name, m.id}]; m.isRun() && s.State == outbox.StateFailed && s.Holds {
 			c.report(violation{rule: ruleRun, route: route, message: m}, "has failed, and holds its key at %v", c.seen.to)
 		}
 	}

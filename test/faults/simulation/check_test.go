@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -69,7 +69,7 @@ type violation struct {
 	other   *message // that has overtaken it
 	attempt *attempt
 	during  span         // the message has waited
-	state   stored.State // that is listed or miscounted
+	state   outbox.State // that is listed or miscounted
 	text    string
 }
 

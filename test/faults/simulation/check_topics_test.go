@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -132,10 +132,10 @@ func (c *checker) fates(sent, unsent []admin.Item) {
 		}
 	}
 	status := c.seen.status.Route(c.seen.config[0].Settings.Name)
-	failed, _ := status.Count(stored.StateFailed)
+	failed, _ := status.Count(outbox.StateFailed)
 	d := status.Dropped
 	if d == nil || d.Sent == 0 || d.Unsent == 0 || d.Sent != int64(len(sent)) || d.Skipped != int64(len(unsent)) || d.Sent+d.Unsent != failed {
-		c.report(violation{rule: ruleCount, state: stored.StateFailed}, "Status divides %d failed messages into %+v, but %d are sent and %d unsent", failed, d, len(sent), len(unsent))
+		c.report(violation{rule: ruleCount, state: outbox.StateFailed}, "Status divides %d failed messages into %+v, but %d are sent and %d unsent", failed, d, len(sent), len(unsent))
 	}
 }
 

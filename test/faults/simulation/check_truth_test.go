@@ -8,14 +8,14 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/defaults"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // truth compares what an operator sees with the history. It checks the listed state of each message first,
 // and then Status against its own counts of these states.
 func (c *checker) truth() {
 	for route, name := range c.served() {
-		counts := map[stored.State]int64{}
+		counts := map[outbox.State]int64{}
 		for _, m := range c.past.messages {
 			s := c.seen.listed[listing{name, m.id}]
 			counts[s.State]++
@@ -43,19 +43,19 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 		if possible = !d.recorded(); !d.got(accepted, now) {
 			c.passedOver(route, m)
 		}
-	case stored.StateSent:
+	case outbox.StateSent:
 		possible = d.got(accepted, now)
 		c.replayed(route, m)
-	case stored.StateFailed:
+	case outbox.StateFailed:
 		possible = c.mayHaveFailed(route, m, now) || c.mayBeAbandoned(route, m, now)
 		if c.plan.Routes[route].Mode == handler && strings.Contains(s.Error, "crashed while") && len(d.actions) == 0 {
 			possible = possible && !d.got(accepted, now) // its inbox has it
 		}
-	case stored.StateExpired:
+	case outbox.StateExpired:
 		possible = c.mayEndExpired(route, m, now)
-	case stored.StateDiscarded:
+	case outbox.StateDiscarded:
 		possible = d.did(admin.Discard, always) || m.mayBeErased(now) || c.mayInheritDiscard(route, m)
-	case stored.StateScheduled:
+	case outbox.StateScheduled:
 		possible = m.notBefore > 0 || d.did(admin.Replay, always)
 	}
 	if !possible || s.Attempts > c.mostAttempts(route, m, now) {
@@ -70,7 +70,7 @@ func (c *checker) kept(route int, m *message) {
 		return
 	}
 	state := c.seen.listed[listing{c.seen.config[route].Settings.Name, m.id}].State
-	onRoute := waits(state) || state == stored.StateFailed
+	onRoute := waits(state) || state == outbox.StateFailed
 	unrouted := c.seen.listed[listing{"", m.id}].State == admin.NoRoute
 	if !onRoute && !unrouted {
 		c.report(violation{rule: ruleOwed, route: route, message: m, state: state}, "is unsent at %v, and deleted or free to be deleted", c.seen.to)
@@ -114,18 +114,18 @@ func (c *checker) absent(route int, m *message) {
 	}
 }
 
-func (c *checker) counts(route int, name string, counts map[stored.State]int64) {
+func (c *checker) counts(route int, name string, counts map[outbox.State]int64) {
 	status := cmp.Or(c.seen.status.Route(name), &admin.RouteStatus{})
 	for _, state := range admin.States {
 		n, _ := status.Count(state)
-		if state == stored.StatePending {
+		if state == outbox.StatePending {
 			n = status.Pending
 		}
-		if n != counts[state] && state != stored.StateSent && state != admin.Skipped {
+		if n != counts[state] && state != outbox.StateSent && state != admin.Skipped {
 			c.report(violation{rule: ruleCount, route: route, state: state}, "Status counts %d %s messages at %v, but there are %d", n, state, c.seen.to, counts[state])
 		}
 	}
-	stranded := counts[stored.StateFailed] + counts[stored.StatePending] + counts[stored.StateRetrying] + counts[stored.StateBlocked]
+	stranded := counts[outbox.StateFailed] + counts[outbox.StatePending] + counts[outbox.StateRetrying] + counts[outbox.StateBlocked]
 	// If nothing changes, they must be a problem a little later.
 	later := c.seen.status
 	later.At = later.At.Add(admin.DefaultMaxAge + time.Second)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -106,7 +106,7 @@ func TestTypeWithoutFunctionFailsAfterAnHour(t *testing.T) {
 			continue
 		}
 		d := &m.on[0]
-		if len(d.endings) != 1 || d.endings[0].state != stored.StateFailed || !strings.Contains(d.endings[0].error, contract.ErrNoFunction.Error()) {
+		if len(d.endings) != 1 || d.endings[0].state != outbox.StateFailed || !strings.Contains(d.endings[0].error, contract.ErrNoFunction.Error()) {
 			t.Errorf("%s has ended as %+v", m, d.endings)
 		}
 		if d.first == nil || d.first.isGiveUp() {

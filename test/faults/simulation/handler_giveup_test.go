@@ -8,7 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -86,13 +86,13 @@ func (p *publisher) decideGiveUp(m *message) answer {
 
 // leadsToGiveUp reports whether an outcome has spent the handler's attempt, and leaves the next one to the give-up function.
 func (a *attempt) leadsToGiveUp(r route, m *message, o storage.Outcome) bool {
-	return !a.isGiveUp() && r.givesUp(m.event()) && a.answer.costs() && o.State == stored.StateRetrying && o.Attempts == a.told.Number
+	return !a.isGiveUp() && r.givesUp(m.event()) && a.answer.costs() && o.State == outbox.StateRetrying && o.Attempts == a.told.Number
 }
 
 // noteEnding records an outcome that leaves a message failed or expired. It needs the world's mutex.
 func (l *lease) noteEnding(m *message, o storage.Outcome) {
-	isNewFailure := o.State == stored.StateFailed && o.Delivery.State != stored.StateFailed
-	if isNewFailure || o.State == stored.StateExpired {
+	isNewFailure := o.State == outbox.StateFailed && o.Delivery.State != outbox.StateFailed
+	if isNewFailure || o.State == outbox.StateExpired {
 		d := &m.on[l.route]
 		d.endings = append(d.endings, ending{l.store.p.w.now(), l.store.p.lifetime, o.State, o.Error, l.hasBegun(m, &o.Delivery)})
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // act retries, releases, discards or replays a part of the messages that the action accepts.
@@ -38,7 +38,7 @@ func (a actOnLoads) run(w *world) {
 type discardUnrouted struct{ Key string }
 
 func (d discardUnrouted) run(w *world) {
-	filter := admin.Filter{Key: &d.Key, States: []stored.State{admin.NoRoute}}
+	filter := admin.Filter{Key: &d.Key, States: []outbox.State{admin.NoRoute}}
 	w.operating.do(func() {
 		from := w.now()
 		_, err := w.admin.Act(w.ctx, admin.Request{Action: admin.Discard, Filter: filter, Each: func(t admin.Touched) {
@@ -54,7 +54,7 @@ func (d discardUnrouted) run(w *world) {
 }
 
 // act applies an action to chosen messages.
-func (w *world) act(route int, kind admin.Action, states []stored.State, chosen func(*message) bool) {
+func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen func(*message) bool) {
 	filter := admin.Filter{Route: w.config()[route].Settings.Name}
 	w.operating.do(func() {
 		time.Sleep(time.Nanosecond) // the checker tells commands apart by their time
@@ -78,7 +78,7 @@ func (w *world) act(route int, kind admin.Action, states []stored.State, chosen 
 						w.acted = w.now()
 					}
 					done := &action{span{from, w.now()}, kind, t.State, t.Holds}
-					if t.State == stored.StatePending && t.ChangedAt.IsZero() {
+					if t.State == outbox.StatePending && t.ChangedAt.IsZero() {
 						awaited = append(awaited, done)
 					}
 					if kind == admin.Discard && t.State == admin.NoRoute {
@@ -187,7 +187,7 @@ func (w *world) awaitRoute(name string) {
 
 // resolveFailures retries each failed message, or discards it if an operator has touched it before.
 func (w *world) resolveFailures() {
-	failed := []stored.State{stored.StateFailed}
+	failed := []outbox.State{outbox.StateFailed}
 	for i := range w.plan.Routes {
 		w.act(i, admin.Discard, failed, func(m *message) bool { return len(m.on[i].actions) > 0 })
 		w.act(i, admin.Retry, failed, func(*message) bool { return true })

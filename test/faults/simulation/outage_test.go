@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // outage makes a receiver refuse all messages, or those of one destination, key or load. A load can
@@ -105,7 +105,7 @@ const verdictLifetime = 45*time.Second + probeInterval
 func (g gone) run(w *world) {
 	var r *refusing
 	w.locked(func() { r = w.beginOutage(outage{Route: g.Route, Topic: g.Topic, Answer: unavailable}, forever) })
-	unsent := []stored.State{stored.StatePending, stored.StateBlocked}
+	unsent := []outbox.State{outbox.StatePending, outbox.StateBlocked}
 	parkedCounts := func(c *checker) { c.parkedCounts(g.Route) }
 
 	w.sleep(g.DiscardAfter)

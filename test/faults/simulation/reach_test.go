@@ -10,7 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -68,7 +68,7 @@ var fallbacks = []situation{
 	{"an interrupted EndCalls", interrupted("EndCalls")},
 	{"parked for a relay with its topic", settled("pending for its topic")},
 	{"a strike that costs an attempt", settled("retrying: " + string(gateway))},
-	{"an expired message", settled(string(stored.StateExpired))},
+	{"an expired message", settled(string(outbox.StateExpired))},
 	{"a crash trial", settled("sent alone")},
 	{"a split batch", attempted(func(a *attempt, _ route) bool { return a.batchFailed() })},
 	{"a call that is given back", noted("GivenBack")},
@@ -91,9 +91,9 @@ var givingUp = []situation{
 	{"a give-up in the handler's call", givenUp(func(a *attempt, _ route) bool { return a.continues != nil && a.gaveUp() })},
 	{"a give-up after the last attempt", givenUp(func(a *attempt, r route) bool { return a.told.Number > r.maxAttempts() })},
 	{"a give-up in a call of its own", givenUp(func(a *attempt, _ route) bool {
-		return a.continues == nil && a.told.Failure.State == stored.StateFailed
+		return a.continues == nil && a.told.Failure.State == outbox.StateFailed
 	})},
-	{"a give-up after an expiry", givenUp(func(a *attempt, _ route) bool { return a.told.Failure.State == stored.StateExpired })},
+	{"a give-up after an expiry", givenUp(func(a *attempt, _ route) bool { return a.told.Failure.State == outbox.StateExpired })},
 	{"a give-up of a batch handler", givenUp(func(_ *attempt, r route) bool { return r.BatchSize > 0 })},
 	{"a give-up in a left call", givenUp(func(a *attempt, _ route) bool { return a.continues != nil && a.continues.leftAt > 0 })},
 	{"a give-up that the inbox skips", givenUp(func(a *attempt, _ route) bool { return a.skipped })},

@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // cronRun is a run that a relay has asked the store to enqueue. Its message joins the history if the store does so.
@@ -178,14 +179,14 @@ func (l *lease) watchRun(m *message, d *storage.Delivery) {
 	if d.Message.Replay == 0 && !slices.Contains(m.seqs, d.Seq) {
 		m.seqs = append(m.seqs, d.Seq)
 	}
-	if l.firstRuns[m.topic] == nil && d.State == stored.StatePending && d.Place != storage.PlaceNone {
+	if l.firstRuns[m.topic] == nil && d.State == outbox.StatePending && d.Place != storage.PlaceNone {
 		l.firstRuns[m.topic] = m
 	}
 }
 
 // noteSuperseded records an outcome that is about to let a run expire. It needs the world's mutex.
 func (l *lease) noteSuperseded(m *message, o storage.Outcome) {
-	if m.isRun() && o.State == stored.StateExpired {
+	if m.isRun() && o.State == outbox.StateExpired {
 		m.on[l.route].superseded = true
 	}
 }
@@ -193,7 +194,7 @@ func (l *lease) noteSuperseded(m *message, o storage.Outcome) {
 // noteSetAside records an outcome that is about to park a run without a result. It needs the world's mutex.
 func (l *lease) noteSetAside(o storage.Outcome) {
 	w := l.store.p.w
-	hasNoResult := (o.State == stored.StatePending || o.State == stored.StateBlocked) && !stored.IsLeftCall(o.Error)
+	hasNoResult := (o.State == outbox.StatePending || o.State == outbox.StateBlocked) && !stored.IsLeftCall(o.Error)
 	if m := w.byID[o.Delivery.Message.ID]; m != nil && m.isRun() && hasNoResult {
 		m.on[l.route].setAside = append(m.on[l.route].setAside, w.now())
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 )
 
 // oneGiveUp has two messages of a key. The handler refuses the first, and its give-up function answers as given.
@@ -28,7 +28,7 @@ var falsifiedGiveUps = []falsification{
 		m.eventType, givenUp.by.routes = addedType, addedFunction(0, 1).Routes
 	}),
 	ofGiveUp("given up with a false state", ruleGiveUp, accepted, func(_ *message, _, givenUp *attempt) {
-		givenUp.told.Failure = &contract.Failure{State: stored.StateExpired, Error: expiredError}
+		givenUp.told.Failure = &contract.Failure{State: outbox.StateExpired, Error: expiredError}
 	}),
 	ofGiveUp("given up with a false error", ruleGiveUp, accepted, func(_ *message, _, givenUp *attempt) { givenUp.told.Failure.Error = "other" }),
 	ofGiveUp("given up after a commit", ruleRepeated, accepted, func(_ *message, handled, _ *attempt) { handled.answer = accepted }),
@@ -40,7 +40,7 @@ var falsifiedGiveUps = []falsification{
 	}),
 	ofGiveUp("given up and not counted", ruleRelayCount, accepted, func(_ *message, _, givenUp *attempt) { clear(givenUp.by.givenUp) }),
 	ofGiveUp("expired and not given up", ruleGiveUp, accepted, func(m *message, _, givenUp *attempt) {
-		m.on[0].endings = []ending{{at: givenUp.to, by: givenUp.by, state: stored.StateExpired}}
+		m.on[0].endings = []ending{{at: givenUp.to, by: givenUp.by, state: outbox.StateExpired}}
 	}),
 	ofGiveUp("failed and not given up", ruleGiveUp, retryable, func(_ *message, _, givenUp *attempt) { givenUp.answer = snoozed }),
 	ofGiveUp("failed with one error", ruleGiveUp, retryable, func(m *message, _, _ *attempt) { m.on[0].endings[0].error = string(permanent) }),

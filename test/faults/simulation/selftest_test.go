@@ -10,13 +10,13 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
 // Each case falsifies the record of a healthy run. The checker must notice.
 func TestCheckerNotices(t *testing.T) {
-	list := func(o *observation, m *message, s stored.State) {
+	list := func(o *observation, m *message, s outbox.State) {
 		o.listed[listing{"r", m.id}] = admin.Standing{State: s}
 	}
 	for want, falsify := range map[rule]func(m *message, d *delivery, o *observation){
@@ -40,12 +40,12 @@ func TestCheckerNotices(t *testing.T) {
 		ruleOperator:   func(m *message, _ *delivery, _ *observation) { m.erased = &span{} },
 		ruleReplay:     func(_ *message, d *delivery, _ *observation) { d.actions = []*action{{kind: admin.Replay}} },
 		ruleRetention:  func(m *message, _ *delivery, o *observation) { list(o, m, "") },
-		ruleStalled:    func(m *message, _ *delivery, o *observation) { list(o, m, stored.StateBlocked) },
+		ruleStalled:    func(m *message, _ *delivery, o *observation) { list(o, m, outbox.StateBlocked) },
 		ruleIdle:       func(_ *message, d *delivery, _ *observation) { d.first.from += 2 * longestIdle },
 		ruleShares:     func(_ *message, _ *delivery, o *observation) { o.replicas[0].Routes[0].ShardsHeld = 0 },
 		ruleState:      func(_ *message, d *delivery, _ *observation) { d.first.answer = retryable },
 		ruleCount:      func(_ *message, _ *delivery, o *observation) { o.status.Routes[0].Pending++ },
-		ruleUnreported: func(m *message, _ *delivery, o *observation) { list(o, m, stored.StateFailed) },
+		ruleUnreported: func(m *message, _ *delivery, o *observation) { list(o, m, outbox.StateFailed) },
 		ruleFalseAlarm: func(_ *message, _ *delivery, o *observation) { o.replicas[0].Routes[0].Stuck = true },
 	} {
 		t.Run(string(want), func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/longcalls"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -124,11 +125,11 @@ func TestHandBackMarksTheRows(t *testing.T) {
 	r.exec(`UPDATE postrider.cursor SET token = gen_random_uuid()`) // it revokes the lease like a discard, whose command would wait
 	got[4].Seq = got[5].Seq                                         // as after a failover, its number now belongs to another message
 	outcomes := []storage.Outcome{
-		{Delivery: got[0], State: stored.StateSent},
-		{Delivery: got[1], State: stored.StateFailed, Attempts: 1, Error: "refused"},
-		{Delivery: got[2], State: stored.StateRetrying, Attempts: 1, Error: "refused", RetryAfter: time.Hour},
-		{Delivery: got[3], State: stored.StatePending, Error: stored.CallMarker("a", "1", 0), RetryAfter: time.Hour},
-		{Delivery: got[4], State: stored.StateSent},
+		{Delivery: got[0], State: outbox.StateSent},
+		{Delivery: got[1], State: outbox.StateFailed, Attempts: 1, Error: "refused"},
+		{Delivery: got[2], State: outbox.StateRetrying, Attempts: 1, Error: "refused", RetryAfter: time.Hour},
+		{Delivery: got[3], State: outbox.StatePending, Error: stored.CallMarker("a", "1", 0), RetryAfter: time.Hour},
+		{Delivery: got[4], State: outbox.StateSent},
 	}
 
 	r.exec(rejectMarks)
@@ -156,7 +157,7 @@ func TestHandBackAfterAnUndoneAdoption(t *testing.T) {
 	r.adopt("--undo")
 	r.await(leftovers, "")
 	r.exec(`SELECT postrider.enqueue_text('t', 'own', 'k')`)
-	if err := lease.HandBack(t.Context(), []storage.Outcome{{Delivery: r.receive(lease, 1)[0], State: stored.StateSent}}); err != nil {
+	if err := lease.HandBack(t.Context(), []storage.Outcome{{Delivery: r.receive(lease, 1)[0], State: outbox.StateSent}}); err != nil {
 		t.Fatal(err)
 	}
 	r.expect(`SELECT state FROM postrider.messages`, "sent")

@@ -10,8 +10,8 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -183,7 +183,7 @@ func TestStatusWaitsForAStreamedRow(t *testing.T) {
 	r := newRig(t, plainTable)
 	r.adopt("--move")
 	lease := must(must(poll.New(poll.Config{Pool: r.pool}))(t).Acquire(t.Context(), storage.Claim{Route: "outbox", Owner: "a", TTL: time.Hour, Topics: []string{"**"}}))(t)
-	err := lease.Settle(t.Context(), []storage.Outcome{{State: stored.StateSent, Delivery: storage.Delivery{Seq: 1, Streamed: true}}})
+	err := lease.Settle(t.Context(), []storage.Outcome{{State: outbox.StateSent, Delivery: storage.Delivery{Seq: 1, Streamed: true}}})
 	if err == nil || !strings.Contains(err.Error(), "not in the message table") {
 		t.Errorf("settled without its row: %v", err)
 	}

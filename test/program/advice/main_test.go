@@ -14,7 +14,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/storefindings"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -41,10 +41,10 @@ type problem struct {
 }
 
 // states maps "route/key" to the state of that message on that route.
-type states map[string]stored.State
+type states map[string]outbox.State
 
 // gone is the state of a message that a route no longer lists.
-const gone stored.State = ""
+const gone outbox.State = ""
 
 type fix struct {
 	// before does what the command's comment asks for, such as "after you have fixed the cause".
@@ -143,7 +143,7 @@ func (in incident) testFix(t *testing.T, shape string, fix fix) {
 func (x fix) apply(s snapshot, solved problem) snapshot {
 	maps.Copy(s.Messages, x.between)
 	maps.Copy(s.Messages, x.changes)
-	maps.DeleteFunc(s.Messages, func(name string, state stored.State) bool {
+	maps.DeleteFunc(s.Messages, func(name string, state outbox.State) bool {
 		return state == gone || strings.HasPrefix(name, x.removes+"/")
 	})
 	delete(s.Paused, x.removes)

@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	pending   = stored.StatePending
-	retrying  = stored.StateRetrying
-	scheduled = stored.StateScheduled
-	sent      = stored.StateSent
-	failed    = stored.StateFailed
-	expired   = stored.StateExpired
-	discarded = stored.StateDiscarded
+	pending   = outbox.StatePending
+	retrying  = outbox.StateRetrying
+	scheduled = outbox.StateScheduled
+	sent      = outbox.StateSent
+	failed    = outbox.StateFailed
+	expired   = outbox.StateExpired
+	discarded = outbox.StateDiscarded
 )
 
 // reject lets the route shop answer the message bad-1 with an error, and send good-1. The bystander has
 // the same messages, and bad-1 fails there.
-func reject(answer error, state stored.State) func(*fixture) {
+func reject(answer error, state outbox.State) func(*fixture) {
 	return func(f *fixture) {
 		f.answer("shop", answer)
 		f.serve("shop", "orders")
@@ -94,7 +94,7 @@ func routeIncidents() []incident {
 			stage: func(f *fixture) {
 				reject(errPermanent, failed)(f)
 				f.write(outbox.Message{Topic: "orders", Key: "bad-1", Type: later})
-				f.await(states{"shop/bad-1/later": stored.StateBlocked, bystander + "/bad-1/later": stored.StateBlocked})
+				f.await(states{"shop/bad-1/later": outbox.StateBlocked, bystander + "/bad-1/later": outbox.StateBlocked})
 			},
 			shows: map[string][]string{"keys --route": {"bad-1", "the order is invalid", "postrider release"}},
 			fixes: map[string]fix{

@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/timers"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
 // timers returns the waiting timers as "timer:key:type".
 func (f *fixture) timers() states {
 	f.Helper()
-	page, err := f.admin.List(f.Context(), admin.Query{Filter: admin.Filter{States: []stored.State{admin.Timer}}, Limit: admin.MaxLimit})
+	page, err := f.admin.List(f.Context(), admin.Query{Filter: admin.Filter{States: []outbox.State{admin.Timer}}, Limit: admin.MaxLimit})
 	f.must(err)
 	all := states{}
 	for _, m := range page.Messages {

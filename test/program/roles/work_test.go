@@ -20,7 +20,6 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -199,17 +198,17 @@ func operate(t *testing.T, pool *pgxpool.Pool, schema pgstore.Schema) {
 	view(t, pool, schema)
 	ctx, store := t.Context(), pgstore.NewAdmin(pool, schema)
 	a := admin.New(store)
-	act := func(action admin.Action, state stored.State, want int64) {
+	act := func(action admin.Action, state outbox.State, want int64) {
 		t.Helper()
-		f := admin.Filter{Route: "r", States: []stored.State{state}}
+		f := admin.Filter{Route: "r", States: []outbox.State{state}}
 		if r, err := a.Act(ctx, admin.Request{Action: action, Filter: f, By: "anna"}); err != nil || r.Changed != want {
 			t.Errorf("%s of what is %s: %v, %+v", action, state, err, r)
 		}
 	}
-	act(admin.Release, stored.StateFailed, 1) // its follower becomes due
-	act(admin.Discard, stored.StateFailed, 1)
-	act(admin.Discard, stored.StateBlocked, 1)
-	act(admin.Retry, stored.StateDiscarded, 2)
+	act(admin.Release, outbox.StateFailed, 1) // its follower becomes due
+	act(admin.Discard, outbox.StateFailed, 1)
+	act(admin.Discard, outbox.StateBlocked, 1)
+	act(admin.Retry, outbox.StateDiscarded, 2)
 	for _, action := range []admin.Action{admin.Release, admin.Replay} { // nothing to do is enough to need the rights
 		if _, err := store.Change(ctx, admin.Operation{Action: action, Route: "r", Shard: 0, Seqs: []int64{1}}, &admin.Entry{}); err != nil {
 			t.Errorf("%s: %v", action, err)

@@ -23,7 +23,6 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/redisinbox"
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -96,7 +95,7 @@ func (s *shop) awaitSent() {
 		if route := status.Route("shop"); err != nil || route == nil || len(route.Shards) < status.Shards {
 			return programs.Unless(false, "the route has not begun: %v", err)
 		}
-		page, err := store.List(s.Context(), admin.Query{Filter: admin.Filter{States: []stored.State{stored.StatePending, stored.StateRetrying}}})
+		page, err := store.List(s.Context(), admin.Query{Filter: admin.Filter{States: []outbox.State{outbox.StatePending, outbox.StateRetrying}}})
 		return programs.Unless(err == nil && len(page.Messages) == 0, "%d wait: %v", len(page.Messages), err)
 	})
 }

@@ -1,4 +1,4 @@
-package stored
+package outbox
 
 // State is the state of a message on one route.
 type State string
