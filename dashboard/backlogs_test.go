@@ -17,7 +17,7 @@ func TestPagesShowBacklogsAndDueTimes(t *testing.T) {
 		ctx, store := t.Context(), memstore.New(memstore.Options{Shards: 1})
 		_, acquireErr := store.Acquire(ctx, storage.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
 		_, joinErr := store.Look(ctx, storage.Member{Owner: "o", Routes: []string{"r"}}, time.Hour)
-		report := storage.Report{Traffic: []storage.Traffic{{Route: "r", To: "sqs://q"}}, Backlogs: []storage.Backlog{{
+		report := storage.Report{Traffic: []storage.RouteReport{{Route: "r", To: "sqs://q"}}, Backlogs: []storage.Backlog{{
 			Route: "r", LimitReached: true,
 			Keys: []storage.BacklogEntry{{Name: "<i>hot", Messages: 500}}, Tenants: []storage.BacklogEntry{{Name: "acme", Messages: 700}, {Messages: 100}},
 		}}}

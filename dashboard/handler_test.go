@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 )
@@ -21,7 +22,7 @@ type withHandler struct{ admin.Store }
 func (s withHandler) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	status, err := s.Store.Status(ctx, o)
 	events := &contract.Events{Ignored: []contract.Event{{Topic: "orders", Type: "viewed"}}}
-	status.Routes[0].Traffic = []admin.Traffic{{Calls: &admin.Calls{Inbox: "r"}, Events: events}}
+	status.Routes[0].Traffic = []admin.RelayTraffic{{Calls: &storage.Calls{Inbox: "r"}, Events: events}}
 	return status, err
 }
 

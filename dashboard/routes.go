@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
 )
@@ -233,7 +234,7 @@ func (r *route) Policy() string {
 const backlogRows = 5
 
 // Backlogs returns the largest backlogs. route and key narrow them, unless they are empty.
-func (v *view) Backlogs(route, key string) []admin.Backlog {
+func (v *view) Backlogs(route, key string) []storage.Backlog {
 	s := v.Status().Value.Status
 	if s == nil {
 		return nil
@@ -247,7 +248,7 @@ func unsentLink(route string, pairs ...any) string {
 }
 
 // TenantLink returns the address of a tenant's backlog. It is empty if no filter selects exactly that.
-func (v *view) TenantLink(b admin.Backlog, tenant string) string {
+func (v *view) TenantLink(b storage.Backlog, tenant string) string {
 	header := b.TenantHeader + "=" + tenant
 	hidden := len(v.Hides()) > 0
 	if hidden || tenant == "" || b.TenantHeader == "" || clean.Trim(header) != header {

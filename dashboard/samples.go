@@ -112,7 +112,7 @@ func sentRate(before, now *admin.Status) (sum float64) {
 	return sum
 }
 
-func trafficOf(r *admin.RouteStatus, relay string) *admin.Traffic {
+func trafficOf(r *admin.RouteStatus, relay string) *admin.RelayTraffic {
 	for i := 0; r != nil && i < len(r.Traffic); i++ {
 		if r.Traffic[i].Relay == relay {
 			return &r.Traffic[i]

@@ -66,7 +66,7 @@ type Consumer interface {
 }
 
 // Store records which messages a consumer has handled. pgstore.Inbox, pgstore.SQLInbox,
-// mysqlstore.Inbox, sqlitestore.Inbox, memstore.Inbox, dynamoinbox.Store and redisinbox.Store
+// mysqlstore.Inbox, sqlitestore.Inbox, dynamoinbox.Store and redisinbox.Store
 // implement it.
 type Store[Tx any] interface {
 	// InTx runs fn in a transaction and commits it if fn returns nil.

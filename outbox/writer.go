@@ -11,8 +11,8 @@ import (
 )
 
 // Inserter writes messages inside the caller's transaction. Tx is the transaction type of one
-// driver, so code that passes a connection pool does not compile. pgstore.Pgx, memstore.Store,
-// and the types SQL and AnySQL of the other stores implement it.
+// driver, so code that passes a connection pool does not compile. pgstore.Pgx
+// and the types SQL and AnySQL of each store implement it.
 type Inserter[Tx any] interface {
 	// Insert writes all messages, in order. After an error the caller must roll the
 	// transaction back. The messages are valid and have an ID.

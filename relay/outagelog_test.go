@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
@@ -56,7 +57,7 @@ func TestAnOutageIsTold(t *testing.T) {
 		}}})
 		route.To = "amqp://shop@rabbit/orders"
 		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}, Logger: slog.New(slog.NewTextHandler(log, nil)), Owner: "one"})
-		troubles := func() []admin.Trouble {
+		troubles := func() []storage.Trouble {
 			t.Helper()
 			s, err := memstore.NewAdmin(store).Status(t.Context(), admin.StatusOptions{})
 			if err != nil || len(s.Routes) != 1 {

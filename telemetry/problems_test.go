@@ -71,7 +71,7 @@ func TestDrainingBacklogIsLateAndNoError(t *testing.T) {
 			route := admin.RouteStatus{Name: "orders"}
 			route.Add(admin.ShardStatus{Owner: "relay", Position: sent, Tail: 9000, LeaseUntil: time.Now().Add(time.Minute)})
 			route.Pending, route.OldestPending = 9000-sent, time.Now().Add(-time.Hour)
-			route.Traffic = []admin.Traffic{{Relay: "relay", Rate: 100}}
+			route.Traffic = []admin.RelayTraffic{{Relay: "relay", Rate: 100}}
 			return admin.Status{At: time.Now(), Shards: 1, Routes: []admin.RouteStatus{route}}
 		})
 		if got := problemsOf(t, c); got["stuck error orders"] != 1 {

@@ -23,7 +23,7 @@ func TestStoreCollector(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	status := admin.Status{At: now, Unrouted: []admin.Unrouted{{Topic: "x", Messages: 2}, {Topic: "y", Messages: 3}}, Routes: []admin.RouteStatus{
 		{Name: "orders", Pending: 12, OldestPending: now.Add(-90 * time.Second), Parked: []admin.StateCount{{State: outbox.StateFailed, Count: 4, Oldest: now.Add(-time.Hour)}},
-			Troubles: []admin.Trouble{{Class: "unavailable", Since: now.Add(-time.Minute)}, {Class: "unavailable", Relay: "other", Since: now.Add(-2 * time.Minute)}}},
+			Troubles: []storage.Trouble{{Class: "unavailable", Since: now.Add(-time.Minute)}, {Class: "unavailable", Relay: "other", Since: now.Add(-2 * time.Minute)}}},
 		{Name: "bad \xff name", Paused: true, Orphaned: true, OldestPending: now.Add(time.Hour)}, // a clock that was set back
 		{Name: "old", Orphaned: true},
 	}}

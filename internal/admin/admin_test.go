@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -80,13 +81,13 @@ func TestNothingStandsStillUnheard(t *testing.T) {
 			return admin.RouteStatus{Shards: served, OldestPending: since, Pending: 1}
 		},
 		"a destination that is away": func(since time.Time) admin.RouteStatus {
-			return admin.RouteStatus{Shards: served, Troubles: []admin.Trouble{{Class: "unavailable", Since: since}}}
+			return admin.RouteStatus{Shards: served, Troubles: []storage.Trouble{{Class: "unavailable", Since: since}}}
 		},
 		"a destination that is away, and messages that wait for longer": func(since time.Time) admin.RouteStatus {
-			return admin.RouteStatus{Shards: served, OldestPending: since, Troubles: []admin.Trouble{{Class: "unavailable", Since: at}}}
+			return admin.RouteStatus{Shards: served, OldestPending: since, Troubles: []storage.Trouble{{Class: "unavailable", Since: at}}}
 		},
 		"a relay that gets no lease": func(since time.Time) admin.RouteStatus {
-			return admin.RouteStatus{Troubles: []admin.Trouble{{Class: "store", Shard: &shard, Since: since}}}
+			return admin.RouteStatus{Troubles: []storage.Trouble{{Class: "store", Shard: &shard, Since: since}}}
 		},
 		"every message is refused": func(since time.Time) admin.RouteStatus {
 			return admin.RouteStatus{Shards: served, Parked: parked(outbox.StateRetrying, since)}
@@ -110,12 +111,12 @@ func TestNothingStandsStillUnheard(t *testing.T) {
 // What relays report about one destination makes one line, and so do many destinations.
 func TestFindingsOfTroubles(t *testing.T) {
 	at := time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC)
-	away := func(relay, destination string, ago time.Duration, alarm bool) admin.Trouble {
-		return admin.Trouble{Relay: relay, Destination: destination, Class: "unavailable", Alarm: alarm, Error: "refused by " + destination, Since: at.Add(-ago), LastAt: at, Count: 2}
+	away := func(relay, destination string, ago time.Duration, alarm bool) storage.Trouble {
+		return storage.Trouble{Relay: relay, Destination: destination, Class: "unavailable", Alarm: alarm, Error: "refused by " + destination, Since: at.Add(-ago), LastAt: at, Count: 2}
 	}
 	first, second := 1, 2
 	const idle = "No messages are waiting. Waiting messages are kept, unless their expiry time passes. "
-	for want, troubles := range map[string][]admin.Trouble{
+	for want, troubles := range map[string][]storage.Trouble{
 		"note away: the destination sqs://a has been unavailable for 9s. " + idle + "Relay one keeps probing, and 4 probes have failed. Error: refused by sqs://a": {
 			away("one", "sqs://a", 3*time.Second, false), away("two", "sqs://a", 9*time.Second, false)},
 		"bad away: the destination has been unavailable for 1s (action needed). " + idle + "Relay one keeps probing, and 2 probes have failed. Error: refused by ": {away("one", "", time.Second, true)},

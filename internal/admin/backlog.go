@@ -5,43 +5,21 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/transport/scheme"
 )
 
-// Backlog names the keys and tenants of a route that have the most unsent messages. Each relay reports
-// the largest ones among the messages that it has read, so the numbers are lower bounds. A key that a failed
-// message blocks is left out: see Held.
-type Backlog struct {
-	Route string `json:"route"`
-	// Keys and Tenants are sorted by size, the largest first.
-	Keys    []BacklogEntry `json:"keys,omitempty"`
-	Tenants []BacklogEntry `json:"tenants,omitempty"`
-	// TenantHeader is the header that identifies the Tenants.
-	TenantHeader string `json:"tenant_header,omitempty"`
-	// LimitReached means that a relay cannot set more messages aside, so newer ones wait behind the backlog.
-	LimitReached bool `json:"limit_reached,omitempty"`
-	// SuggestOrderNone means that the Keys are sent in order to a destination that keeps no order.
-	SuggestOrderNone bool `json:"suggest_order_none,omitempty"`
-}
-
-// BacklogEntry is the backlog of one key or tenant.
-type BacklogEntry struct {
-	// Name is empty for the messages without the tenant header.
-	Name     string `json:"name"`
-	Messages int64  `json:"messages"`
-}
-
 // addBacklog merges one relay's report into s.Backlogs.
-func (s *Status) addBacklog(reported Backlog) {
+func (s *Status) addBacklog(reported storage.Backlog) {
 	route := s.Route(reported.Route)
 	if route == nil {
 		return
 	}
-	i, found := slices.BinarySearchFunc(s.Backlogs, route.Name, func(b Backlog, name string) int { return cmp.Compare(b.Route, name) })
+	i, found := slices.BinarySearchFunc(s.Backlogs, route.Name, func(b storage.Backlog, name string) int { return cmp.Compare(b.Route, name) })
 	if !found {
-		s.Backlogs = slices.Insert(s.Backlogs, i, Backlog{Route: route.Name})
+		s.Backlogs = slices.Insert(s.Backlogs, i, storage.Backlog{Route: route.Name})
 	}
 	b := &s.Backlogs[i]
 	// A key is on one shard. If two relays report it, they have counted the same messages around a handover.
@@ -56,15 +34,15 @@ func (s *Status) addBacklog(reported Backlog) {
 	b.SuggestOrderNone = len(b.Keys) > 0 && len(to) == 1 && scheme.Unordered(to[0])
 }
 
-func mergeEntries(all, more []BacklogEntry, combine func(x, y int64) int64) []BacklogEntry {
+func mergeEntries(all, more []storage.BacklogEntry, combine func(x, y int64) int64) []storage.BacklogEntry {
 	for _, e := range more {
-		if i := slices.IndexFunc(all, func(known BacklogEntry) bool { return known.Name == e.Name }); i >= 0 {
+		if i := slices.IndexFunc(all, func(known storage.BacklogEntry) bool { return known.Name == e.Name }); i >= 0 {
 			all[i].Messages = combine(all[i].Messages, e.Messages)
 		} else {
 			all = append(all, e)
 		}
 	}
-	slices.SortFunc(all, func(a, b BacklogEntry) int {
+	slices.SortFunc(all, func(a, b storage.BacklogEntry) int {
 		return cmp.Or(cmp.Compare(b.Messages, a.Messages), cmp.Compare(a.Name, b.Name))
 	})
 	return all

@@ -191,7 +191,7 @@ func twoUnits(large time.Duration, largeUnit string, small time.Duration, smallU
 	return fmt.Sprintf("%d%s%d%s", large, largeUnit, small, smallUnit)
 }
 
-func (p LogProblem) finding() Finding {
+func (p Damage) finding() Finding {
 	f := Finding{Kind: KindLog, Bad: true, Route: p.Route, Mend: p.Mend, Title: p.Text, Next: p.Next}
 	effect, details := "", ""
 	if p.Title != "" {

@@ -29,7 +29,7 @@ func TestRelaysThatDisagree(t *testing.T) {
 	} {
 		s := admin.Status{At: now,
 			Relays: []admin.RelayStatus{{Owner: "relay-1", JoinedAt: now.Add(-2 * time.Hour)}, {Owner: "relay-2", JoinedAt: now.Add(-c.joined)}},
-			Routes: []admin.RouteStatus{{Name: "orders", Traffic: []admin.Traffic{{Relay: "relay-2", To: c.report}},
+			Routes: []admin.RouteStatus{{Name: "orders", Traffic: []admin.RelayTraffic{{Relay: "relay-2", To: c.report}},
 				Shards: []admin.ShardStatus{{Owner: "relay-1", To: to, OnFailure: "hold"}, c.second}}},
 		}
 		got := ""

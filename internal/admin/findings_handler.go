@@ -31,7 +31,7 @@ func (a *Admin) findMissingFunctions(ctx context.Context, s *Status) {
 	defer cancel()
 	for i := range s.Routes {
 		r := &s.Routes[i]
-		hasHandler := r.runsHandler() || slices.ContainsFunc(r.Traffic, func(t Traffic) bool { return t.Calls != nil })
+		hasHandler := r.runsHandler() || slices.ContainsFunc(r.Traffic, func(t RelayTraffic) bool { return t.Calls != nil })
 		for j, c := range r.Parked {
 			hasErrors := (c.State == outbox.StateRetrying || c.State == outbox.StateFailed) && c.Count > c.Queued
 			if !hasErrors || !hasHandler || lacksFunction(c.LastError) {

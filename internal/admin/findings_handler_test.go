@@ -122,7 +122,7 @@ func TestTheNoteOnGivenUpMessagesLastsADay(t *testing.T) {
 	s := &admin.Status{At: noon, Routes: []admin.RouteStatus{{Name: "charge"}}}
 	workersClock := noon.Add(-3 * time.Hour)
 	for owner, age := range map[string]time.Duration{"one": time.Hour, "two": 30 * time.Hour} {
-		report, _ := json.Marshal(storage.Report{At: workersClock, Traffic: []storage.Traffic{{Route: "charge", GivenUp: 2, GivenUpAt: workersClock.Add(-age)}}})
+		report, _ := json.Marshal(storage.Report{At: workersClock, Traffic: []storage.RouteReport{{Route: "charge", GivenUp: 2, GivenUpAt: workersClock.Add(-age)}}})
 		s.AddReport(owner, noon, report)
 	}
 	if f := findingOfKind(s, admin.KindGivenUp); f.Bad || !strings.Contains(f.Text, "4 messages were given up") || !strings.Contains(f.Text, " 1h ago") {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -82,7 +83,7 @@ func TestANewErrorLeavesADrainingBacklogItsEstimate(t *testing.T) {
 func TestADrainingBacklogNamesTheMostFrequentErrors(t *testing.T) {
 	now := parkedLook(10, 1590, 0, parkedAs(outbox.StateBlocked, 3409))
 	now.SetTrends(parkedLook(0, 0, 0, parkedAs(outbox.StateBlocked, 5000)))
-	now.Routes[0].Troubles = []admin.Trouble{
+	now.Routes[0].Troubles = []storage.Trouble{
 		{Destination: "a", Class: "retryable", Error: "500", Count: 1, Since: now.At, LastAt: now.At},
 		{Destination: "b", Class: "retryable", Error: "502", Count: 900, Since: now.At, LastAt: now.At},
 	}
@@ -94,7 +95,7 @@ func TestADrainingBacklogNamesTheMostFrequentErrors(t *testing.T) {
 func TestShortOutagesLeaveADrainingBacklogItsEstimate(t *testing.T) {
 	now := parkedLook(10, 1590, 0, parkedAs(outbox.StateBlocked, 3409))
 	now.SetTrends(parkedLook(0, 0, 0, parkedAs(outbox.StateBlocked, 5000)))
-	now.Routes[0].Troubles = []admin.Trouble{{Class: "intermittent", Error: "503", Count: 2, Since: now.At, LastAt: now.At}}
+	now.Routes[0].Troubles = []storage.Trouble{{Class: "intermittent", Error: "503", Count: 2, Since: now.At, LastAt: now.At}}
 	if all := now.Findings(0); !all[0].CatchingUp {
 		t.Errorf("%+v", all)
 	}

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 )
@@ -41,7 +42,7 @@ func parks(state outbox.State) condition {
 	return func(_ *admin.Status, r *admin.RouteStatus, since time.Time) { park(r, state, since) }
 }
 
-func reports(t admin.Trouble) condition {
+func reports(t storage.Trouble) condition {
 	return func(_ *admin.Status, r *admin.RouteStatus, since time.Time) {
 		t.Since = since
 		r.Troubles = append(r.Troubles, t)
@@ -85,12 +86,12 @@ var messageConditions = map[string]condition{
 }
 
 var relayConditions = map[string]condition{
-	"an outage":        reports(admin.Trouble{Class: "unavailable"}),
-	"a wrong password": reports(admin.Trouble{Class: "unavailable", Alarm: true}),
-	"a denial":         reports(admin.Trouble{Class: "retryable", Alarm: true}),
-	"a database error": reports(admin.Trouble{Class: "store", Shard: new(0)}),
+	"an outage":        reports(storage.Trouble{Class: "unavailable"}),
+	"a wrong password": reports(storage.Trouble{Class: "unavailable", Alarm: true}),
+	"a denial":         reports(storage.Trouble{Class: "retryable", Alarm: true}),
+	"a database error": reports(storage.Trouble{Class: "store", Shard: new(0)}),
 	"a stalled worker": func(_ *admin.Status, r *admin.RouteStatus, _ time.Time) {
-		r.Traffic = append(r.Traffic, admin.Traffic{Stalled: "no connection"})
+		r.Traffic = append(r.Traffic, admin.RelayTraffic{Stalled: "no connection"})
 	},
 	"a shrinking backlog": func(_ *admin.Status, r *admin.RouteStatus, _ time.Time) {
 		r.Trend = &admin.Trend{PerSecond: -10, SecondsLeft: 5}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
@@ -46,7 +47,7 @@ func (r routeCheck) delays() []Finding {
 		}
 		return outages
 	}
-	denial := slices.IndexFunc(r.Troubles, func(t Trouble) bool { return t.Alarm && !t.Stops() })
+	denial := slices.IndexFunc(r.Troubles, func(t storage.Trouble) bool { return t.Alarm && !t.Stops() })
 	switch {
 	case denial >= 0 && r.Pending > 0:
 		return []Finding{r.denied(r.Troubles[denial])}
@@ -369,7 +370,7 @@ func (r routeCheck) servedBy() phrase.Sentence {
 	return phrase.About(names, phrase.Capital(r.sender())+phrase.Choose(len(owners), " ", "s ")+names+phrase.Choose(len(owners), " is", " are")+" running.")
 }
 
-func (r routeCheck) denied(t Trouble) Finding {
+func (r routeCheck) denied(t storage.Trouble) Finding {
 	f := r.stuck("the destination denies some messages")
 	f.Bad, f.Error = r.isLate(), t.Error
 	f.describe(r.waiting(), phrase.Fact("Denied messages are retried automatically, and later messages of their keys wait."),

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
@@ -111,7 +112,9 @@ func schedulesAhead(topics []string) Finding {
 // showsOutageOf reports whether another finding says that the database does not take the relay's writes.
 func (s *Status) showsOutageOf(relay RelayStatus) bool {
 	for i := range s.Routes {
-		if slices.ContainsFunc(s.Routes[i].Troubles, func(t Trouble) bool { return t.Relay == relay.Owner && (t.Class == "store" || t.Class == "disk") }) {
+		if slices.ContainsFunc(s.Routes[i].Troubles, func(t storage.Trouble) bool {
+			return t.Relay == relay.Owner && (t.Class == "store" || t.Class == "disk")
+		}) {
 			return true
 		}
 	}

@@ -89,7 +89,7 @@ func (s *Status) relaysThatReport(state string) []RelayStatus {
 // hasJustStarted reports whether the relay's first report may still be missing. Each report has traffic.
 func (s *Status) hasJustStarted(relay RelayStatus) bool {
 	for i := range s.Routes {
-		if slices.ContainsFunc(s.Routes[i].Traffic, func(t Traffic) bool { return t.Relay == relay.Owner }) {
+		if slices.ContainsFunc(s.Routes[i].Traffic, func(t RelayTraffic) bool { return t.Relay == relay.Owner }) {
 			return false
 		}
 	}

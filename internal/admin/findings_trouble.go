@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
@@ -12,11 +13,11 @@ import (
 // mostAway is the maximum number of unavailable destinations that get a Finding each. More share one.
 const mostAway = 3
 
-func olderTrouble(a, b Trouble) int { return a.Since.Compare(b.Since) }
+func olderTrouble(a, b storage.Trouble) int { return a.Since.Compare(b.Since) }
 
 // unavailable returns a Finding for each destination that relays report as unavailable.
 func (r routeCheck) unavailable() (all []Finding) {
-	var away []Trouble
+	var away []storage.Trouble
 	for _, t := range r.Troubles {
 		if t.Stops() && t.Shard == nil {
 			away = merge(away, t)
@@ -26,7 +27,7 @@ func (r routeCheck) unavailable() (all []Finding) {
 	slices.SortStableFunc(away, olderTrouble)
 	if len(away) > mostAway {
 		first := away[0]
-		first.Alarm = slices.ContainsFunc(away, func(t Trouble) bool { return t.Alarm })
+		first.Alarm = slices.ContainsFunc(away, func(t storage.Trouble) bool { return t.Alarm })
 		title := r.countAway(away) + " are unavailable, " + first.Destination + " for " + r.age(first.Since)
 		return []Finding{r.outage(title, first)}
 	}
@@ -45,10 +46,10 @@ func (r routeCheck) unavailable() (all []Finding) {
 }
 
 // countAway includes the destinations that relays have only counted. Those of two relays may be the same.
-func (r routeCheck) countAway(away []Trouble) string {
-	total := slices.MaxFunc(away, func(a, b Trouble) int { return a.Total - b.Total }).Total
+func (r routeCheck) countAway(away []storage.Trouble) string {
+	total := slices.MaxFunc(away, func(a, b storage.Trouble) int { return a.Total - b.Total }).Total
 	count := phrase.Count(max(len(away), total), "destination")
-	if total > 0 && slices.ContainsFunc(r.Troubles, func(t Trouble) bool { return t.Relay != away[0].Relay }) {
+	if total > 0 && slices.ContainsFunc(r.Troubles, func(t storage.Trouble) bool { return t.Relay != away[0].Relay }) {
 		return "at least " + count
 	}
 	return count
@@ -56,11 +57,11 @@ func (r routeCheck) countAway(away []Trouble) string {
 
 // withIntermittent replaces outages by the incidents that they belong to, once messages are late. While the backlog
 // shrinks, a few short outages do not explain it.
-func (r routeCheck) withIntermittent(away []Trouble) []Trouble {
+func (r routeCheck) withIntermittent(away []storage.Trouble) []storage.Trouble {
 	if !r.isLate() || r.Trend.Left() > 0 {
 		return away
 	}
-	var all []Trouble
+	var all []storage.Trouble
 	for _, t := range r.Troubles {
 		if t.Class == stored.ClassIntermittent {
 			all = merge(all, t)
@@ -72,7 +73,7 @@ func (r routeCheck) withIntermittent(away []Trouble) []Trouble {
 	return all
 }
 
-func (r routeCheck) outage(title string, t Trouble) Finding {
+func (r routeCheck) outage(title string, t storage.Trouble) Finding {
 	f := Finding{Kind: KindAway, Bad: t.Alarm || r.tooOld(t.Since), Since: t.Since, Error: t.Error, Title: title}
 	advice := "Restore the service that the error names, or wait for it. Delivery resumes automatically, so do not retry or discard the waiting messages."
 	if t.Alarm {
@@ -94,7 +95,7 @@ func (r routeCheck) outage(title string, t Trouble) Finding {
 // describeLate describes late messages, and adds the longest series of retryable errors. A destination
 // can fail most requests without an outage, and without using up an attempt.
 func (r routeCheck) describeLate(f *Finding, sentences ...phrase.Sentence) {
-	var most Trouble
+	var most storage.Trouble
 	for _, t := range r.Troubles {
 		if t.Class == "retryable" && t.Count > most.Count {
 			most = t
@@ -111,7 +112,7 @@ func (r routeCheck) describeLate(f *Finding, sentences ...phrase.Sentence) {
 
 // stalledShards returns one Finding for all shards on which relays report database errors.
 func (r routeCheck) stalledShards() []Finding {
-	var troubles []Trouble
+	var troubles []storage.Trouble
 	var shards []int
 	for _, t := range r.Troubles {
 		afterErasure := t.Error == stored.ErasedError && !r.tooOld(t.Since) // an erasure ends the lease on purpose
@@ -142,7 +143,7 @@ func (r routeCheck) stalledShards() []Finding {
 
 // fullDisk returns one Finding for the latest error about a full disk that any relay reports.
 func (s *Status) fullDisk() []Finding {
-	var last Trouble
+	var last storage.Trouble
 	for i := range s.Routes {
 		for _, t := range s.Routes[i].Troubles {
 			if t.Class == stored.ClassDisk && t.LastAt.After(last.LastAt) {
@@ -162,7 +163,7 @@ func (s *Status) fullDisk() []Finding {
 
 // merge adds a destination's trouble to all. If another relay has reported the same
 // destination, it joins the two reports.
-func merge(all []Trouble, t Trouble) []Trouble {
+func merge(all []storage.Trouble, t storage.Trouble) []storage.Trouble {
 	for i := range all {
 		known := &all[i]
 		if known.Destination != t.Destination {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -49,7 +50,7 @@ func TestHeldMessagesAreNotBlamedOnAnotherCause(t *testing.T) {
 		"between two single runs": func(r *admin.RouteStatus) { r.Orphaned = true },
 		"a pause":                 func(r *admin.RouteStatus) { r.Paused, r.PausedAt = true, noon.Add(-time.Hour) },
 		"a short outage": func(r *admin.RouteStatus) {
-			r.Troubles = []admin.Trouble{{Class: "unavailable", Since: noon.Add(-time.Second)}}
+			r.Troubles = []storage.Trouble{{Class: "unavailable", Since: noon.Add(-time.Second)}}
 		},
 	} {
 		s := withHeld(1, admin.Held{Keys: 1, Messages: 500})

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/routenames"
 )
 
@@ -118,9 +119,9 @@ func (s *Status) useCurrentNames(names routenames.Names) {
 			relay.Routes[i] = names.Current(stored)
 		}
 	}
-	rename(names, s.Backlogs, func(b *Backlog) *string { return &b.Route })
+	rename(names, s.Backlogs, func(b *storage.Backlog) *string { return &b.Route })
 	rename(names, s.Unrouted, func(u *Unrouted) *string { return &u.Route })
-	rename(names, s.Log, func(p *LogProblem) *string { return &p.Route })
+	rename(names, s.Log, func(p *Damage) *string { return &p.Route })
 	rename(names, s.Found, func(f *Finding) *string { return &f.Route })
 }
 

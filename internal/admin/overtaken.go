@@ -149,7 +149,7 @@ func (a *Admin) newOrderCheck(ctx context.Context, layout *Layout) (*orderCheck,
 		c.retention = s.shortestRetention()
 		for i := range s.Routes {
 			r := &s.Routes[i]
-			c.unordered[r.Name] = len(r.Traffic) > 0 && !slices.ContainsFunc(r.Traffic, func(t Traffic) bool { return !t.Unordered })
+			c.unordered[r.Name] = len(r.Traffic) > 0 && !slices.ContainsFunc(r.Traffic, func(t RelayTraffic) bool { return !t.Unordered })
 		}
 	}
 	return c, nil

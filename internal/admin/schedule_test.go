@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
 )
 
@@ -66,7 +67,7 @@ func TestScheduleFindings(t *testing.T) {
 		"a full disk":        {stage: func(s *Status) { denied(s); s.Found = []Finding{{Kind: KindDisk, Bad: true}} }},
 		"a stalled shard": {stage: func(s *Status) {
 			denied(s)
-			s.Routes[0].Orphaned, s.Routes[0].Troubles = false, []Trouble{{Relay: "a", Class: "store", Shard: new(0)}}
+			s.Routes[0].Orphaned, s.Routes[0].Troubles = false, []storage.Trouble{{Relay: "a", Class: "store", Shard: new(0)}}
 		}},
 		"a rollout":       {stage: second(9 * time.Minute)},
 		"after a rollout": {stage: second(11 * time.Minute), kind: KindSchedulesMixed, text: `a has "0 9 * * *" in UTC, b has "0 11 * * *" in Europe/Berlin`},

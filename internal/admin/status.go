@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/text/phrase"
@@ -56,7 +57,7 @@ type Status struct {
 	// is not known.
 	RelaySeen time.Time `json:"-"`
 	// Backlogs has the routes on which these relays report a large backlog of a key or tenant, by name.
-	Backlogs []Backlog `json:"backlogs,omitempty"`
+	Backlogs []storage.Backlog `json:"backlogs,omitempty"`
 	// Unrouted lists the topics of messages in the state NoRoute. It omits those that a stdout: route
 	// with named topics prints, unless another route matches them or is responsible for them. Found
 	// then has a note.
@@ -70,7 +71,7 @@ type Status struct {
 	// Slots are the relays' replication slots on PostgreSQL.
 	Slots []Slot `json:"slots,omitempty"`
 	// Log lists harmful changes that were made to the message tables by hand.
-	Log []LogProblem `json:"log,omitempty"`
+	Log []Damage `json:"log,omitempty"`
 	// Unknown names the parts of the Status that took too long to read. They are zero or too low.
 	Unknown []Figure `json:"unknown,omitempty"`
 	// Found contains further findings of the store. Findings returns them with the others, and one of
@@ -138,8 +139,8 @@ type Slot struct {
 	Retained int64 `json:"retained_bytes"`
 }
 
-// LogProblem is a harmful change that somebody has made to a shard's message table by hand.
-type LogProblem struct {
+// Damage is a harmful change that somebody has made to a shard's message table by hand.
+type Damage struct {
 	Shard int `json:"shard"`
 	// Route is the route with the problem. If it is empty, all routes have it.
 	Route string `json:"route,omitempty"`
@@ -155,7 +156,7 @@ type LogProblem struct {
 }
 
 // String returns the problem and the statement that fixes it.
-func (p LogProblem) String() string {
+func (p Damage) String() string {
 	return p.Text + "; to fix it, run as the tables' owner: " + p.Mend
 }
 
@@ -221,9 +222,9 @@ type RouteStatus struct {
 	LastErrorAt time.Time `json:"last_error_at,omitzero"`
 	// Troubles are the ongoing errors that the route's relays report, grouped by relay, the oldest
 	// first. Intermittent ones follow the others.
-	Troubles []Trouble `json:"troubles,omitempty"`
-	// Traffic is the throughput of each of the route's relays.
-	Traffic []Traffic `json:"traffic,omitempty"`
+	Troubles []storage.Trouble `json:"troubles,omitempty"`
+	// RelayTraffic is the throughput of each of the route's relays.
+	Traffic []RelayTraffic `json:"traffic,omitempty"`
 
 	servedAs []servedAs // the names that its relays use; complete only if some route was renamed
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -117,25 +118,25 @@ func (r *RouteStatus) numbered() (n int64) {
 	return n
 }
 
-func (s *Status) reportedKeys(route string) []BacklogEntry {
-	if i := slices.IndexFunc(s.Backlogs, func(b Backlog) bool { return b.Route == route }); i >= 0 {
+func (s *Status) reportedKeys(route string) []storage.BacklogEntry {
+	if i := slices.IndexFunc(s.Backlogs, func(b storage.Backlog) bool { return b.Route == route }); i >= 0 {
 		return s.Backlogs[i].Keys
 	}
 	return nil
 }
 
-func (s *Status) hotKeys(r *RouteStatus) []BacklogEntry {
-	return slices.DeleteFunc(slices.Clone(s.reportedKeys(r.Name)), func(key BacklogEntry) bool {
+func (s *Status) hotKeys(r *RouteStatus) []storage.BacklogEntry {
+	return slices.DeleteFunc(slices.Clone(s.reportedKeys(r.Name)), func(key storage.BacklogEntry) bool {
 		return float64(key.Messages) < hotShare*float64(r.backlog())
 	})
 }
 
 // waitForKeys extends the estimate to that of the slowest hot key: its messages go in order, so it
 // gains nothing when the others are done. A key without a known pace leaves no estimate.
-func (t *Trend) waitForKeys(hot, before []BacklogEntry, passed time.Duration) {
+func (t *Trend) waitForKeys(hot, before []storage.BacklogEntry, passed time.Duration) {
 	atRoutePace := float64(t.SecondsLeft)
 	for _, key := range hot {
-		i := slices.IndexFunc(before, func(e BacklogEntry) bool { return e.Name == key.Name })
+		i := slices.IndexFunc(before, func(e storage.BacklogEntry) bool { return e.Name == key.Name })
 		if atRoutePace == 0 || i < 0 || before[i].Messages <= key.Messages {
 			t.SecondsLeft = 0
 			return
@@ -168,8 +169,8 @@ func (r *RouteStatus) isWorkedOn(now time.Time) bool {
 
 // sends reports whether relays serve the route, and know of nothing that stops them.
 func (r *RouteStatus) sends() bool {
-	stopped := slices.ContainsFunc(r.Troubles, func(t Trouble) bool { return t.Stops() })
-	stalled := slices.ContainsFunc(r.Traffic, func(t Traffic) bool { return t.Stalled != "" })
+	stopped := slices.ContainsFunc(r.Troubles, func(t storage.Trouble) bool { return t.Stops() })
+	stalled := slices.ContainsFunc(r.Traffic, func(t RelayTraffic) bool { return t.Stalled != "" })
 	return !r.Paused && !r.Orphaned && !stopped && !stalled
 }
 

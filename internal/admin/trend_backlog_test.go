@@ -12,7 +12,7 @@ import (
 // parkedLook is a look at a route that has read all its messages. Its relay has sent the given number.
 func parkedLook(seconds int, sent uint64, pending int64, parked ...admin.StateCount) *admin.Status {
 	return lookAt(seconds, 10_000, 10_000, func(r *admin.RouteStatus) {
-		r.Pending, r.Parked, r.Traffic = pending, parked, []admin.Traffic{{Relay: "one", Sent: sent}}
+		r.Pending, r.Parked, r.Traffic = pending, parked, []admin.RelayTraffic{{Relay: "one", Sent: sent}}
 		if pending == 0 {
 			r.OldestPending = time.Time{}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 var noon = time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
@@ -37,7 +38,7 @@ func TestTrends(t *testing.T) {
 	late := func(n int64) func(*admin.RouteStatus) {
 		return func(r *admin.RouteStatus) { r.Pending, r.PendingEstimated, r.Shards[0].Unsettled = n, n, n }
 	}
-	away := func(r *admin.RouteStatus) { r.Troubles = []admin.Trouble{{Class: "unavailable", Since: noon}} }
+	away := func(r *admin.RouteStatus) { r.Troubles = []storage.Trouble{{Class: "unavailable", Since: noon}} }
 	start := lookAt(0, 0, 0)
 	for name, c := range map[string]struct {
 		looks looks
@@ -46,9 +47,9 @@ func TestTrends(t *testing.T) {
 		"shrinks":      {looks{start, lookAt(10, 500, 500)}, &admin.Trend{PerSecond: -100, SecondsLeft: 190}},
 		"stands still": {looks{start, lookAt(10, 0, 0)}, &admin.Trend{}},
 		"grows":        {looks{start, lookAt(10, 5, 5, func(r *admin.RouteStatus) { r.Pending += 60; r.Shards[0].Tail += 60 })}, &admin.Trend{PerSecond: 5}},
-		"only keeps up": {looks{start, lookAt(10, 5, 5, func(r *admin.RouteStatus) { r.Traffic = []admin.Traffic{{Rate: 100}} })},
+		"only keeps up": {looks{start, lookAt(10, 5, 5, func(r *admin.RouteStatus) { r.Traffic = []admin.RelayTraffic{{Rate: 100}} })},
 			&admin.Trend{}},
-		"one message of a trickle is in flight": {looks{start, lookAt(6, 1, 0, func(r *admin.RouteStatus) { r.Traffic = []admin.Traffic{{Rate: 1}} })},
+		"one message of a trickle is in flight": {looks{start, lookAt(6, 1, 0, func(r *admin.RouteStatus) { r.Traffic = []admin.RelayTraffic{{Rate: 1}} })},
 			&admin.Trend{}},
 		"a shard hangs": {looks{start, lookAt(10, 1000, 0)}, &admin.Trend{PerSecond: -100}},
 		"the oldest goes first": {looks{start, lookAt(10, 1000, 0, func(r *admin.RouteStatus) { r.OldestPending = noon.Add(-time.Minute) })},
@@ -116,7 +117,7 @@ func TestOnlyABacklogAtWorkGetsASecondLook(t *testing.T) {
 func TestASlowRouteIsWatchedLonger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for rate, want := range map[float64]time.Duration{0: 2 * time.Second, 0.7: 6 * time.Second, 100: 2 * time.Second} {
-			store := draining{began: time.Now(), edit: func(r *admin.RouteStatus) { r.Traffic = []admin.Traffic{{Rate: rate}} }}
+			store := draining{began: time.Now(), edit: func(r *admin.RouteStatus) { r.Traffic = []admin.RelayTraffic{{Rate: rate}} }}
 			if s, err := admin.New(store).StatusWithTrends(t.Context(), admin.StatusOptions{}); err != nil || s.At.Sub(noon) != want {
 				t.Errorf("at %v a second: %v, %v", rate, s.At.Sub(noon), err)
 			}
@@ -128,7 +129,7 @@ func TestASlowRouteIsWatchedLonger(t *testing.T) {
 func TestAHotKeyDecidesTheEstimate(t *testing.T) {
 	withKey := func(s *admin.Status, n int64) *admin.Status {
 		if n > 0 {
-			s.Backlogs = []admin.Backlog{{Route: "orders", Keys: []admin.BacklogEntry{{Name: "k", Messages: n}}}}
+			s.Backlogs = []storage.Backlog{{Route: "orders", Keys: []storage.BacklogEntry{{Name: "k", Messages: n}}}}
 		}
 		return s
 	}

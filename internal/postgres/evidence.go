@@ -129,7 +129,7 @@ const tableSQL = `SELECT c.oid::bigint, c.relkind::text, row_security_active(c.o
 
 // inspectTable looks for anything that would keep a relay with this role from seeing all messages
 // of a shard. id is the OID of the message table.
-func inspectTable(ctx context.Context, db Querier, schema Schema, shard int) (id uint32, problems []admin.LogProblem, err error) {
+func inspectTable(ctx context.Context, db Querier, schema Schema, shard int) (id uint32, problems []admin.Damage, err error) {
 	var number int64
 	var kind string
 	var hidden bool
@@ -209,7 +209,7 @@ func kindName(kind string) string {
 }
 
 // stoppingError returns an error with all problems that stop a relay, or nil if there are none.
-func stoppingError(problems []admin.LogProblem) error {
+func stoppingError(problems []admin.Damage) error {
 	var texts []string
 	for _, p := range problems {
 		if p.Stops {

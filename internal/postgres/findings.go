@@ -23,7 +23,7 @@ var finders = []finder{
 	findSplitOrLockers,
 	findInboxHolders,
 	findHandlerBlockers,
-	findLogProblems,
+	findDamage,
 	findHidden,
 	findOverdue,
 	findLargeSlots,
@@ -54,10 +54,10 @@ func findReadOnly(ctx context.Context, tx pgx.Tx, _ Schema, _ admin.StatusOption
 	return err
 }
 
-// findLogProblems looks for changes that somebody made to the message tables by hand. A relay that
+// findDamage looks for changes that somebody made to the message tables by hand. A relay that
 // finds numbers given out a second time gives its lease up. So only shards without a lease are
 // checked for that.
-func findLogProblems(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOptions, s *admin.Status) error {
+func findDamage(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOptions, s *admin.Status) error {
 	shards := shardsUpTo(s.Shards)
 	stopped := make([]bool, s.Shards) // that comes first, and its repair may mend the routes, too
 	for _, shard := range shards {
@@ -66,7 +66,7 @@ func findLogProblems(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.Stat
 			return err
 		}
 		s.Log = append(s.Log, problems...)
-		stopped[shard] = slices.ContainsFunc(problems, func(p admin.LogProblem) bool { return p.Stops })
+		stopped[shard] = slices.ContainsFunc(problems, func(p admin.Damage) bool { return p.Stops })
 	}
 	tails, err := Tails(ctx, tx, schema, shards) // read again, after the positions were read
 	if err != nil {
@@ -78,7 +78,7 @@ func findLogProblems(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.Stat
 				continue
 			}
 			route := s.Routes[i].Name
-			var problem *admin.LogProblem
+			var problem *admin.Damage
 			if at.Owner == "" {
 				if problem, err = findReused(ctx, tx, schema, route, at.Shard, seenHereSQL); err != nil {
 					return err

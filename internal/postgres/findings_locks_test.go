@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -115,7 +116,7 @@ func TestCallWithinItsTimeoutIsNotFrozen(t *testing.T) {
 	inTime, inGo := uuid.New(), uuid.New()
 	connectAndRun(t, pool, fmt.Sprintf(claim, inTime))
 	other := connectAndRun(t, pool, fmt.Sprintf(claim, uuid.New()))
-	routes := []admin.RouteStatus{{Traffic: []admin.Traffic{{}, {Calls: &admin.Calls{Inbox: "billing", Long: []uuid.UUID{inTime, inGo}}}}}}
+	routes := []admin.RouteStatus{{Traffic: []admin.RelayTraffic{{}, {Calls: &storage.Calls{Inbox: "billing", Long: []uuid.UUID{inTime, inGo}}}}}}
 	store, ctx := pgstore.Inbox{DB: pool}, contract.WithNoWait(t.Context())
 	err := store.InTx(ctx, func(tx pgx.Tx) error {
 		if _, err := store.Record(ctx, tx, "billing", inGo); err != nil {

@@ -41,7 +41,7 @@ const minNumbersLeft = 1 << 32
 
 // Inspect looks for manual changes to a shard's message table. Each problem comes with the
 // statement that repairs it. If a problem's Stops is true, relays would miss messages.
-func Inspect(ctx context.Context, db Querier, schema Schema, shard int) ([]admin.LogProblem, error) {
+func Inspect(ctx context.Context, db Querier, schema Schema, shard int) ([]admin.Damage, error) {
 	_, problems, err := inspectTable(ctx, db, schema, shard)
 	if err != nil || problems != nil {
 		return problems, err // the next statement might not read the message table
@@ -55,7 +55,7 @@ func Inspect(ctx context.Context, db Querier, schema Schema, shard int) ([]admin
 	if err != nil {
 		return nil, fmt.Errorf("inspect the message table of shard %d: %w", shard, err)
 	}
-	report := func(p admin.LogProblem) { problems = append(problems, p) }
+	report := func(p admin.Damage) { problems = append(problems, p) }
 	table := schema.messageTable(shard)
 	if increment != 1 || cache != 1 || cycle {
 		report(table.SequenceAltered(increment, cache, cycle))
@@ -106,17 +106,17 @@ func CheckLog(ctx context.Context, db Querier, schema Schema, shard int) error {
 	return stoppingError(problems)
 }
 
-func logError(p admin.LogProblem) error { return &storage.ShardError{Err: errors.New(problemText(p))} }
+func logError(p admin.Damage) error { return &storage.ShardError{Err: errors.New(problemText(p))} }
 
 // problemText returns the problem for an error. A log would cut a long script off, so it is left out.
-func problemText(p admin.LogProblem) string {
+func problemText(p admin.Damage) string {
 	if len(p.Mend) > clean.MaxErrorText/2 {
 		return p.Text + "; 'postrider status' prints the SQL that fixes it"
 	}
 	return p.String()
 }
 
-func (s Schema) wentBack(route string, shard int, tail, pos int64) admin.LogProblem {
+func (s Schema) wentBack(route string, shard int, tail, pos int64) admin.Damage {
 	mend := s.repairScript(shard)
 	if pos >= FarNumber { // nothing tells how far the route had come, so it reads everything again
 		mend = fmt.Sprintf("UPDATE %s SET pos = 0, started = 0, topics_from = 0, unsettled = '{}', token = gen_random_uuid() WHERE route = %s AND shard = %d AND pos >= %d",

@@ -92,13 +92,13 @@ func (c *Cursor) CheckReuse(ctx context.Context) error {
 }
 
 // findReused uses the column seen as it is. Acquire has translated it.
-func (c *Cursor) findReused(ctx context.Context, db Querier) (*admin.LogProblem, error) {
+func (c *Cursor) findReused(ctx context.Context, db Querier) (*admin.Damage, error) {
 	return findReused(ctx, db, c.schema, c.claim.Route, c.claim.Shard, "c.seen")
 }
 
 // findReused returns the problem that CheckReuse reports, or nil if there is none. seen is an
 // expression for the cursor's column of that name.
-func findReused(ctx context.Context, db Querier, schema Schema, route string, shard int, seen string) (*admin.LogProblem, error) {
+func findReused(ctx context.Context, db Querier, schema Schema, route string, shard int, seen string) (*admin.Damage, error) {
 	var lowest int64
 	err := db.QueryRow(ctx, schema.LogSQL(strings.Replace(reusedSQL, "{seen}", seen, 1), shard), route, shard).Scan(&lowest)
 	if errors.Is(err, pgx.ErrNoRows) {
@@ -177,7 +177,7 @@ const (
 // repairNumbers sends messages again if the sequence is behind the position, or has given out numbers
 // again. If that is not enough, the error says how to repair it. The transaction has locked
 // the cursor's row. After a repair, the state in c is out of date.
-func (c *Cursor) repairNumbers(ctx context.Context, tx pgx.Tx, problem *admin.LogProblem) (err error) {
+func (c *Cursor) repairNumbers(ctx context.Context, tx pgx.Tx, problem *admin.Damage) (err error) {
 	route, shard := c.claim.Route, c.claim.Shard
 	var again int64
 	var batch pgx.Batch
@@ -194,7 +194,7 @@ func (c *Cursor) repairNumbers(ctx context.Context, tx pgx.Tx, problem *admin.Lo
 }
 
 // findWrongNumbers returns nil if the sequence fits the position.
-func (c *Cursor) findWrongNumbers(ctx context.Context, tx pgx.Tx) (*admin.LogProblem, error) {
+func (c *Cursor) findWrongNumbers(ctx context.Context, tx pgx.Tx) (*admin.Damage, error) {
 	shard := c.claim.Shard
 	tails, err := Tails(ctx, tx, c.schema, []int{shard})
 	if err != nil {

@@ -205,7 +205,7 @@ func (s *split) checkNumbers(ctx context.Context) error {
 	if err := r.read(ctx, s.tx, admin.StatusOptions{RoutesOnly: true}); err != nil {
 		return err
 	}
-	if err := findLogProblems(ctx, s.tx, s.schema, admin.StatusOptions{}, &r.status); err != nil || len(r.status.Log) == 0 {
+	if err := findDamage(ctx, s.tx, s.schema, admin.StatusOptions{}, &r.status); err != nil || len(r.status.Log) == 0 {
 		return err
 	}
 	return &reshard.Refusal{Why: r.status.Log[0].Text, Next: phrase.Run("status", "shows the repair")}

@@ -198,7 +198,7 @@ func TestErasedMessagesStayErased(t *testing.T) {
 		}
 		r.check(lease.Close(ctx))
 		r.exec(`INSERT INTO postrider_audit (at, who, action, route, filter, count, note) VALUES (0, '', 'retry', '', '{"key":"secret"}', 0, '')`)
-		report := storage.Report{Troubles: []storage.Trouble{{Error: "secret", Last: time.Now()}}}
+		report := storage.Report{Troubles: []storage.Trouble{{Error: "secret", LastAt: time.Now()}}}
 
 		plan, err := erasure.NewPlan(ctx, r.eraser(), erasure.Selection{Key: new("secret")}, 1)
 		r.check(err)

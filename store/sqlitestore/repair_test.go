@@ -59,7 +59,7 @@ func TestNoRepairLosesAMessage(t *testing.T) {
 
 				exec1(t, s.DB(), test.sql)
 				enqueue(t, s.DB(), "x", "y", "z")
-				problems := func() []admin.LogProblem {
+				problems := func() []admin.Damage {
 					status, err := sqlitestore.NewAdmin(s.DB()).Status(t.Context(), admin.StatusOptions{})
 					check(err)
 					return status.Log

@@ -39,7 +39,7 @@ func HandlerOf(s *admin.Status, route string) (h Handler) {
 		}
 	}
 	isSilent := func(worker admin.RelayStatus) bool {
-		return slices.Contains(worker.Routes, r.Name) && !slices.ContainsFunc(r.Traffic, func(t admin.Traffic) bool { return t.Relay == worker.Owner })
+		return slices.Contains(worker.Routes, r.Name) && !slices.ContainsFunc(r.Traffic, func(t admin.RelayTraffic) bool { return t.Relay == worker.Owner })
 	}
 	h.unsure = h.Exists() && (h.events == nil || slices.ContainsFunc(s.Relays, isSilent))
 	return h

@@ -12,17 +12,18 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 )
 
 var (
 	refund        = contract.Event{Topic: "orders", Type: "refunded"}
-	ignoresRefund = admin.Traffic{Calls: &admin.Calls{Inbox: "mail"}, Events: &contract.Events{Ignored: []contract.Event{refund}}}
-	takesAll      = admin.Traffic{Calls: &admin.Calls{Inbox: "mail"}}
-	silent        = admin.Traffic{}
+	ignoresRefund = admin.RelayTraffic{Calls: &storage.Calls{Inbox: "mail"}, Events: &contract.Events{Ignored: []contract.Event{refund}}}
+	takesAll      = admin.RelayTraffic{Calls: &storage.Calls{Inbox: "mail"}}
+	silent        = admin.RelayTraffic{}
 )
 
-func handlerWith(to string, workers ...admin.Traffic) Handler {
+func handlerWith(to string, workers ...admin.RelayTraffic) Handler {
 	s := admin.Status{Routes: []admin.RouteStatus{{Name: "mail", Destinations: []string{to}}}}
 	for _, report := range workers {
 		report.Relay = uuid.NewString()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/findings"
 	"github.com/postrider/postrider/outbox"
 )
@@ -19,8 +20,8 @@ func TestCausesComeFirstAndOnce(t *testing.T) {
 	parked := func(s outbox.State, n int64) []admin.StateCount {
 		return []admin.StateCount{{State: s, Count: n, Oldest: ago(90)}}
 	}
-	away := func(err string, since time.Time) []admin.Trouble {
-		return []admin.Trouble{{Relay: "one", Class: "unavailable", Error: err, Since: since, Count: 1}}
+	away := func(err string, since time.Time) []storage.Trouble {
+		return []storage.Trouble{{Relay: "one", Class: "unavailable", Error: err, Since: since, Count: 1}}
 	}
 	group := func(route string, n int64, err string, first time.Time) admin.Group {
 		return admin.Group{Route: route, State: outbox.StateFailed, Count: n, Error: err, First: first}

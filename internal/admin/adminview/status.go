@@ -6,16 +6,17 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 )
 
 // Backlogs returns up to limit keys and tenants of each route. route and key narrow the result, unless
 // they are empty.
-func Backlogs(s *admin.Status, route, key string, limit int) (all []admin.Backlog) {
+func Backlogs(s *admin.Status, route, key string, limit int) (all []storage.Backlog) {
 	for _, b := range s.Backlogs {
 		if key != "" {
-			b.Keys, b.Tenants = slices.DeleteFunc(slices.Clone(b.Keys), func(e admin.BacklogEntry) bool { return e.Name != key }), nil
+			b.Keys, b.Tenants = slices.DeleteFunc(slices.Clone(b.Keys), func(e storage.BacklogEntry) bool { return e.Name != key }), nil
 		}
 		b.Keys, b.Tenants = b.Keys[:min(len(b.Keys), limit)], b.Tenants[:min(len(b.Tenants), limit)]
 		if (route == "" || route == b.Route) && len(b.Keys)+len(b.Tenants) > 0 {

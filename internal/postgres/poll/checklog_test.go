@@ -83,7 +83,7 @@ func (c *producers) stop() {
 }
 
 // problems is what status says of the log.
-func (o *outboxRig) problems() []admin.LogProblem {
+func (o *outboxRig) problems() []admin.Damage {
 	o.t.Helper()
 	status, err := postgres.NewAdmin(o.pool, o.schema).Status(o.t.Context(), admin.StatusOptions{})
 	if err != nil {

@@ -285,7 +285,7 @@ func hideErased(ctx context.Context, tx *transaction, owner string, r *storage.R
 	const transit = 10 * time.Second // how long a report may take to arrive
 	r.Troubles = slices.Clone(r.Troubles)
 	for i, t := range r.Troubles {
-		if ago.Valid && r.At.Add(transit).Sub(t.Last).Microseconds() > ago.Int64 {
+		if ago.Valid && r.At.Add(transit).Sub(t.LastAt).Microseconds() > ago.Int64 {
 			r.Troubles[i].Error = "(hidden by an erasure)"
 		}
 	}

@@ -46,7 +46,7 @@ const (
 )
 
 // wentBack describes a message table whose numbers have begun again. It needs no SQL from the operator.
-func wentBack(route string, shard int, last, pos int64) admin.LogProblem {
+func wentBack(route string, shard int, last, pos int64) admin.Damage {
 	return storefindings.TableReset(route, shard, last, pos)
 }
 

@@ -84,7 +84,7 @@ func adminNameTests[Tx any]() []storeTest[Tx] {
 			if _, err := r.admin().RemoveRoute(r.ctx, "route", false, "ann", ""); !errors.Is(err, admin.ErrServed) {
 				r.tb.Errorf("while a relay uses the name: %v", err)
 			}
-			r.ok("report", r.h.Store.Report(r.ctx, "one", storage.Report{Traffic: []storage.Traffic{{Route: "route", Alias: "new"}}}))
+			r.ok("report", r.h.Store.Report(r.ctx, "one", storage.Report{Traffic: []storage.RouteReport{{Route: "route", Alias: "new"}}}))
 			removed, err := r.admin().RemoveRoute(r.ctx, "route", false, "ann", "")
 			if err != nil || removed != (admin.Removed{FreedFrom: "new"}) {
 				r.tb.Fatalf("removed %+v, %v", removed, err)

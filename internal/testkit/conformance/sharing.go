@@ -162,7 +162,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 				r.tb.Helper()
 				ahead := r.now().Add(time.Hour) // the relay's clock is wrong
 				for i := range troubles {
-					troubles[i].Since, troubles[i].Last = ahead.Add(-time.Minute), ahead
+					troubles[i].Since, troubles[i].LastAt = ahead.Add(-time.Minute), ahead
 				}
 				r.ok("report", r.h.Store.Report(r.ctx, owner, storage.Report{At: ahead, Troubles: troubles}))
 			}

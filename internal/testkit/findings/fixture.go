@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -81,17 +82,17 @@ func trend(perSecond float64, secondsLeft int64) change {
 	return func(r *admin.RouteStatus) { r.Trend = &admin.Trend{PerSecond: perSecond, SecondsLeft: secondsLeft} }
 }
 
-func trouble(t admin.Trouble, age time.Duration) change {
+func trouble(t storage.Trouble, age time.Duration) change {
 	t.Relay, t.Since, t.LastAt, t.Count = "relay-1", ago(age), Now, 15
 	return func(r *admin.RouteStatus) { r.Troubles = append(r.Troubles, t) }
 }
 
 func unavailable(destination string, age time.Duration, err string) change {
-	return trouble(admin.Trouble{Class: "unavailable", Destination: destination, Error: err}, age)
+	return trouble(storage.Trouble{Class: "unavailable", Destination: destination, Error: err}, age)
 }
 
 func stalled(shard int, age time.Duration, err string) change {
-	return trouble(admin.Trouble{Class: "store", Shard: &shard, Error: err}, age)
+	return trouble(storage.Trouble{Class: "store", Shard: &shard, Error: err}, age)
 }
 
 func unrouted(topic, route string, n int64) func(*admin.Status) {

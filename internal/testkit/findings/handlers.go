@@ -14,7 +14,7 @@ func handlerExamples() []Example {
 		return counted(admin.StateCount{State: outbox.StateRetrying, Count: 4, Snoozed: 4, Oldest: ago(age), LastError: "snoozed for 10s: " + noFunction})
 	}
 	givenUp := func(r *admin.RouteStatus) {
-		r.Traffic = []admin.Traffic{{Relay: "relay-1", Sent: 900, GivenUp: 3, GivenUpAt: ago(20 * time.Minute), At: Now}}
+		r.Traffic = []admin.RelayTraffic{{Relay: "relay-1", Sent: 900, GivenUp: 3, GivenUpAt: ago(20 * time.Minute), At: Now}}
 	}
 	return []Example{
 		example("a rollout adds a function for a type", route("send-mail", handler, waits(4*time.Minute), parked(outbox.StateBlocked, 9, 3*time.Minute, ""))),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 )
 
 func TestBacklogHintsOfACapturedTable(t *testing.T) {
@@ -18,8 +19,8 @@ func TestBacklogHintsOfACapturedTable(t *testing.T) {
 		var out strings.Builder
 		o.p = &process{}
 		o.p.Stdout = &out
-		backlog := admin.Backlog{Route: "search", TenantHeader: "tenant", Tenants: []admin.BacklogEntry{{Name: tenant, Messages: 500}}}
-		if err := o.printBacklogs(s, []admin.Backlog{backlog}, true); err != nil {
+		backlog := storage.Backlog{Route: "search", TenantHeader: "tenant", Tenants: []storage.BacklogEntry{{Name: tenant, Messages: 500}}}
+		if err := o.printBacklogs(s, []storage.Backlog{backlog}, true); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(out.String(), "500+") || strings.Contains(out.String(), unwanted) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
@@ -55,7 +56,7 @@ func (k *keysCommand) Run(p *process, ctx context.Context) error {
 		case o.json:
 			return printJSON(p.Stdout, struct {
 				admin.BlockedKeys
-				Backlogs []admin.Backlog `json:"backlogs,omitempty"`
+				Backlogs []storage.Backlog `json:"backlogs,omitempty"`
 			}{all, backlogs})
 		case all.Total == 0:
 			err = printLines(p.Stdout, "no blocked keys")
@@ -171,5 +172,5 @@ func whyStopped(r *admin.RouteStatus) string {
 }
 
 func inOutage(r *admin.RouteStatus) bool {
-	return slices.ContainsFunc(r.Troubles, func(t admin.Trouble) bool { return t.Stops() })
+	return slices.ContainsFunc(r.Troubles, func(t storage.Trouble) bool { return t.Stops() })
 }

@@ -120,7 +120,7 @@ type fleetCommand struct {
 	// safe for a terminal.
 	one func(p *process, ctx context.Context, c *config.Config) (line string, err error)
 	// servers returns what the command has found out about the servers. It may be nil.
-	servers func() []doctor.Finding
+	servers func() []doctor.Result
 }
 
 // fleetResult is the result for one database. It is also the JSON output.
@@ -169,7 +169,7 @@ func (f fleetCommand) run(p *process, ctx context.Context, c *config.Config) err
 		}
 		return r, err
 	}))
-	var servers []doctor.Finding
+	var servers []doctor.Result
 	if f.servers != nil {
 		servers = f.servers()
 	}
@@ -184,8 +184,8 @@ func (f fleetCommand) run(p *process, ctx context.Context, c *config.Config) err
 	}
 	if f.json {
 		err = printJSON(p.Stdout, struct {
-			Databases []fleetResult    `json:"databases"`
-			Servers   []doctor.Finding `json:"servers,omitempty"`
+			Databases []fleetResult   `json:"databases"`
+			Servers   []doctor.Result `json:"servers,omitempty"`
 		}{results, servers})
 	} else {
 		err = cmp.Or(err, p.printVerdicts(lines...))

@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/overview"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -42,7 +43,7 @@ type world struct {
 	deleted int64 // up to this number
 	erased  int64 // likewise
 	has     func(n int64) bool
-	traffic []admin.Traffic
+	traffic []admin.RelayTraffic
 	err     error
 	scans   int
 }
@@ -93,7 +94,7 @@ func (w *world) watch(c config.Consumer) *Watch {
 func upTo(end int64) func(int64) bool { return func(n int64) bool { return n <= end } }
 
 func TestDelayIsTheAgeOfTheOldestLackingMessage(t *testing.T) {
-	ignoresCommon := []admin.Traffic{{Calls: &admin.Calls{}, Events: &contract.Events{Ignored: []contract.Event{{Topic: "common"}}}}}
+	ignoresCommon := []admin.RelayTraffic{{Calls: &storage.Calls{}, Events: &contract.Events{Ignored: []contract.Event{{Topic: "common"}}}}}
 	for name, c := range map[string]struct {
 		world
 		config.Consumer

@@ -21,13 +21,13 @@ type Budget struct {
 }
 
 // Check reports whether the fleet fits. The result has the server's name.
-func (b Budget) Check() Finding {
+func (b Budget) Check() Result {
 	var r Report
 	r.add(b.Server, b.check()[0])
-	return r.Findings[0]
+	return r.Results[0]
 }
 
-func (b Budget) check() []Finding {
+func (b Budget) check() []Result {
 	numbers := fmt.Sprintf("the fleet needs %s for %s and %s, and its budget is %d (max_connections is %d, other clients use %d)",
 		phrase.Count(b.Need, "connection"), phrase.Count(b.Databases, "database"), phrase.Count(b.Relays, "relay"), b.Allowed, b.Max, b.Others)
 	const tooLarge = ". The fleet is too large for its budget, so its databases take turns and messages wait longer."

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/findings"
 	"github.com/postrider/postrider/outbox"
 )
@@ -32,8 +32,8 @@ func TestAReachableDestinationIsNotOKInAnOutage(t *testing.T) {
 	for _, answer := range []outbox.Checked{{}, {Partly: true}, {Unknown: "whether the receiver accepts a message"}} {
 		f := onPostgres.facts(t)
 		f.destinations[0].answer.is = answer
-		f.status.is.Routes[0].Troubles = []admin.Trouble{{Class: "unavailable", Error: "503 Service Unavailable"}}
-		if found := checkDestinations(f); len(found) == 0 || slices.ContainsFunc(found, func(f Finding) bool { return f.Level != levelWarning }) {
+		f.status.is.Routes[0].Troubles = []storage.Trouble{{Class: "unavailable", Error: "503 Service Unavailable"}}
+		if found := checkDestinations(f); len(found) == 0 || slices.ContainsFunc(found, func(f Result) bool { return f.Level != levelWarning }) {
 			t.Errorf("%+v: %+v", answer, found)
 		}
 	}

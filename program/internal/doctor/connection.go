@@ -11,7 +11,7 @@ import (
 )
 
 // checkDatabase checks whether there is a database.
-func checkDatabase(f *facts) []Finding {
+func checkDatabase(f *facts) []Result {
 	switch {
 	case f.Unreachable != nil:
 		return wrong(display.Error(f.Unreachable), advice(f.Unreachable))
@@ -37,8 +37,8 @@ func advice(err error) phrase.Step {
 
 // checkPooler checks whether a pooler stands before the database, and whether the settings name
 // a way past it.
-func checkPooler(f *facts) []Finding {
-	var found []Finding
+func checkPooler(f *facts) []Result {
+	var found []Result
 	p := f.Postgres
 	if f.direct.err != nil {
 		found = named("direct_database", wrong("migrations and WAL streaming cannot use direct_database: "+display.Error(f.direct.err), advice(f.direct.err)))

@@ -87,12 +87,12 @@ func forgets(r *config.Route) bool {
 
 // checkDestinations reports whether the destinations answer. One that is away is only a warning:
 // relays wait for it, and perhaps only they can reach it.
-func checkDestinations(f *facts) []Finding {
+func checkDestinations(f *facts) []Result {
 	away := map[string]bool{}
 	for _, p := range f.status.is.Findings(0) {
 		away[p.Route] = away[p.Route] || p.Kind == admin.KindAway
 	}
-	var found []Finding
+	var found []Result
 	for i, d := range f.destinations {
 		r, answer := &f.Config.Routes[i], &d.answer.is
 		to := fmt.Sprintf("route %s: %s ", r.Name, r.To)
@@ -123,8 +123,8 @@ func checkDestinations(f *facts) []Finding {
 
 // checkInboxes compares two times for each route: how long its consumers remember messages, and
 // how long its queue can bring a message back.
-func checkInboxes(f *facts) []Finding {
-	var found []Finding
+func checkInboxes(f *facts) []Result {
+	var found []Result
 	for i, d := range f.destinations {
 		r, keeps, deadLetters := &f.Config.Routes[i], d.queue.is.messages, d.queue.is.deadLetters
 		if d.queue.err != nil {
@@ -154,8 +154,8 @@ func checkInboxes(f *facts) []Finding {
 const uploadTimeout = 30 * time.Second
 
 // checkUploads reports whether S3 takes the large payloads of each route.
-func checkUploads(f *facts) []Finding {
-	var found []Finding
+func checkUploads(f *facts) []Result {
+	var found []Result
 	for i, d := range f.destinations {
 		r := &f.Config.Routes[i]
 		if r.LargePayloads.To == "" || d.unusable != nil {

@@ -68,16 +68,16 @@ type Postgres struct {
 	Direct func(ctx context.Context) (*pgxpool.Pool, error)
 }
 
-// The levels of a Finding.
+// The levels of a Result.
 const (
 	levelOK      = "ok"
 	levelWarning = "warning" // it works, but an operator should look at it
 	levelError   = "error"   // it does not work, or soon will not
 )
 
-// Finding is the result of a check.
-type Finding struct {
-	// Name says what the Finding is about. The default is the name of the check. Programs rely on
+// Result is the result of a check.
+type Result struct {
+	// Name says what the Result is about. The default is the name of the check. Programs rely on
 	// it. People see its adminview.CheckLabel.
 	Name  string `json:"name"`
 	Level string `json:"level"`
@@ -86,7 +86,7 @@ type Finding struct {
 	Text string `json:"text"`
 	// Mend lists what fixes the problem. Each line is a sentence, SQL, a setting or a command.
 	Mend []string `json:"mend"`
-	// HidesRows means that the Finding is about row level security. That hinders every reader, and not only relays.
+	// HidesRows means that the Result is about row level security. That hinders every reader, and not only relays.
 	HidesRows bool `json:"-"`
 
 	steps []phrase.Step // from which Mend was rendered
@@ -99,7 +99,7 @@ type Report struct {
 	At       time.Time `json:"at"`
 	Errors   int       `json:"errors"`
 	Warnings int       `json:"warnings"`
-	Findings []Finding `json:"lines"`
+	Results []Result  `json:"lines"`
 }
 
 // Examine runs all checks.
@@ -113,21 +113,21 @@ func Examine(ctx context.Context, p Patient) *Report {
 }
 
 func (f *facts) report(at time.Time) *Report {
-	r := &Report{Database: f.Config.Database.String(), At: at, Findings: []Finding{}}
+	r := &Report{Database: f.Config.Database.String(), At: at, Results: []Result{}}
 	if f.Config.Database.Kind == config.Postgres {
 		r.Schema = f.Config.Schema
 	}
 	for _, c := range checks {
 		if f.has&c.needs == c.needs {
-			for _, finding := range c.run(f) {
-				r.add(c.name, finding)
+			for _, result := range c.run(f) {
+				r.add(c.name, result)
 			}
 		}
 	}
 	return r
 }
 
-func (r *Report) add(check string, f Finding) {
+func (r *Report) add(check string, f Result) {
 	if f.Name == "" {
 		f.Name = check
 	}
@@ -137,16 +137,16 @@ func (r *Report) add(check string, f Finding) {
 	case levelWarning:
 		r.Warnings++
 	}
-	r.Findings = append(r.Findings, f)
+	r.Results = append(r.Results, f)
 }
 
-// Summary returns the report in one line, with the first of its worst findings and the names of the
+// Summary returns the report in one line, with the first of its worst results and the names of the
 // others. Escape it.
 func (r *Report) Summary() string {
 	text := phrase.Count(r.Errors, "error") + ", " + phrase.Count(r.Warnings, "warning")
 	var names []string
 	for _, level := range []string{levelError, levelWarning} {
-		for _, f := range r.Findings {
+		for _, f := range r.Results {
 			label := adminview.CheckLabel(f.Name)
 			if f.Level != level || slices.Contains(names, label) {
 				continue

@@ -70,7 +70,7 @@ func TestExamineWithoutADatabase(t *testing.T) {
 	p.Unreachable = errors.New("connection refused")
 	r := Examine(t.Context(), p)
 	var names []string
-	for _, f := range r.Findings {
+	for _, f := range r.Results {
 		names = append(names, f.Name+" "+f.Level)
 	}
 	if want := []string{"database error", "lease ok", "destination ok", "destination ok"}; !slices.Equal(names, want) || r.Errors != 1 || r.Warnings != 0 {
@@ -85,8 +85,8 @@ func TestExamineWithoutADatabase(t *testing.T) {
 func TestAdviceOfTheReport(t *testing.T) {
 	var r Report
 	r.add("x", warning("", phrase.Say(""), phrase.SQL("VACUUM a"), phrase.SQL("DROP TABLE a", "if no program needs it"), phrase.Say("use another server"))[0])
-	if want := []string{"VACUUM a;", "DROP TABLE a;    -- if no program needs it", "use another server"}; !slices.Equal(r.Findings[0].Mend, want) {
-		t.Errorf("%q", r.Findings[0].Mend)
+	if want := []string{"VACUUM a;", "DROP TABLE a;    -- if no program needs it", "use another server"}; !slices.Equal(r.Results[0].Mend, want) {
+		t.Errorf("%q", r.Results[0].Mend)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestChecks(t *testing.T) {
 		return f
 	}
 	for name, c := range map[string]struct {
-		check func(*facts) []Finding
+		check func(*facts) []Result
 		facts *facts
 		level string
 		text  string
@@ -164,7 +164,7 @@ func TestNoAnswerIsNoGoodNews(t *testing.T) {
 }
 
 func TestSummaryNamesEachProblem(t *testing.T) {
-	r := Report{Errors: 1, Warnings: 2, Findings: []Finding{
+	r := Report{Errors: 1, Warnings: 2, Results: []Result{
 		{Level: levelWarning, Name: "commits"}, {Level: "ok", Name: "tables"},
 		{Level: levelError, Name: "grants", Text: "one is missing"}, {Level: levelWarning, Name: "destination"},
 	}}

@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/adopted"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/adopt"
 )
@@ -141,7 +142,7 @@ func destinationExamples() []example {
 		{onPostgres, "destination", sendsTo("nats://nats.example/orders", answers(warns(`messages are dropped until a consumer subscribes to them: stream "ORDERS" has none, and its retention is interest`, "nats consumer add ORDERS"), nil))},
 		{onPostgres, "destination", sendsTo("sqs://{topic}", answers(outbox.Checked{Partly: true}, nil))},
 		{onPostgres, "destination", answers(outbox.Checked{Unknown: "whether the queue exists, because only this check needs the permission sqs:GetQueueUrl: AccessDenied"}, nil)},
-		{onPostgres, "destination", func(f *facts) { f.status.is.Routes[0].Troubles = []admin.Trouble{{Class: "unavailable"}} }},
+		{onPostgres, "destination", func(f *facts) { f.status.is.Routes[0].Troubles = []storage.Trouble{{Class: "unavailable"}} }},
 		{onPostgres, "inboxes", remembers(7*day, queue{messages: 4 * day})},
 		{onPostgres, "inboxes", remembers(7*day, queue{messages: 4 * day, deadLetters: 14 * day})},
 		{onPostgres, "upload", func(f *facts) { f.Config.Routes[0].LargePayloads.To = "s3://shop-payloads/orders" }},

@@ -9,14 +9,14 @@ import (
 	"github.com/postrider/postrider/program/internal/display"
 )
 
-func checkFile(f *facts) []Finding {
+func checkFile(f *facts) []Result {
 	if f.file.err != nil {
 		return cannotTell(f.file.err)
 	}
 	return fine("the SQLite file uses " + display.MiB(f.file.is.Bytes) + ", of which " + display.MiB(f.file.is.Free) + " are free for reuse")
 }
 
-func checkJournal(f *facts) []Finding {
+func checkJournal(f *facts) []Result {
 	switch mode := f.file.is.JournalMode; {
 	case f.file.err != nil:
 		return nil // the check of the file says so
@@ -27,13 +27,13 @@ func checkJournal(f *facts) []Finding {
 	return fine("journal_mode is wal, so readers and writers do not block each other")
 }
 
-func checkPrograms(*facts) []Finding {
+func checkPrograms(*facts) []Result {
 	return fine("a reminder, not a check: each program that opens the file needs SQLite 3.37 or later, and must open it with one SQLite library only. " +
 		"Two libraries in one process, such as modernc.org/sqlite and go-sqlite3, release each other's locks.")
 }
 
 // checkIntegrity checks whether the file is damaged.
-func checkIntegrity(f *facts) []Finding {
+func checkIntegrity(f *facts) []Result {
 	whole := f.sqlite3("'PRAGMA quick_check'")
 	switch damage, err := f.damage.is, f.damage.err; {
 	case errors.Is(err, errCheckTookLong):

@@ -69,7 +69,7 @@ func doctorCases(t *testing.T, width int) string {
 	var out strings.Builder
 	out.WriteString("\n======== postrider doctor ========\n")
 	number, seen := 0, map[string]bool{}
-	ifNew := func(result Finding) []string {
+	ifNew := func(result Result) []string {
 		key := result.Level + result.Text + strings.Join(result.Mend, "\n")
 		if seen[key] {
 			return nil
@@ -87,7 +87,7 @@ func doctorCases(t *testing.T, width int) string {
 	for _, s := range healthySetups {
 		report := s.facts(t).report(findings.Now)
 		var lines []string
-		for _, result := range report.Findings {
+		for _, result := range report.Results {
 			lines = append(lines, ifNew(result)...)
 		}
 		if number == 0 {
@@ -99,7 +99,7 @@ func doctorCases(t *testing.T, width int) string {
 		f := e.setup.facts(t)
 		e.change(f)
 		var lines []string
-		for _, result := range f.report(findings.Now).Findings {
+		for _, result := range f.report(findings.Now).Results {
 			if result.Name == e.check {
 				lines = append(lines, ifNew(result)...)
 			}
@@ -115,7 +115,7 @@ func doctorCases(t *testing.T, width int) string {
 func TestHealthySetupsHaveNothingAlarming(t *testing.T) {
 	alarming := regexp.MustCompile(`(?i)\b(refus|fail|cannot|lack|error|lost)`)
 	for _, s := range healthySetups {
-		for _, f := range s.facts(t).report(findings.Now).Findings {
+		for _, f := range s.facts(t).report(findings.Now).Results {
 			if f.Level != levelOK || alarming.MatchString(f.Text) {
 				t.Errorf("%s: %+v", s.title, f)
 			}

@@ -15,7 +15,7 @@ import (
 	"github.com/postrider/postrider/program/internal/display"
 )
 
-func checkMySQLServer(f *facts) []Finding {
+func checkMySQLServer(f *facts) []Result {
 	v, err := f.mysql.variables.is, f.mysql.variables.err
 	if err != nil {
 		return cannotTell(err)
@@ -39,7 +39,7 @@ func (v MySQLVariables) set(name, value string) phrase.Step {
 	return phrase.SQL("SET PERSIST "+name+" = "+value, "on a managed server, set it in the parameter group instead")
 }
 
-func checkMySQLCommits(f *facts) (found []Finding) {
+func checkMySQLCommits(f *facts) (found []Result) {
 	v := f.mysql.variables.is
 	for _, name := range v.Undurable() {
 		found = append(found, warning(name+" is "+v[name]+". "+losesCommits, v.set(name, "1"))...)
@@ -54,7 +54,7 @@ func checkMySQLCommits(f *facts) (found []Finding) {
 	return found
 }
 
-func checkBinlog(f *facts) []Finding {
+func checkBinlog(f *facts) []Result {
 	v := f.mysql.variables.is
 	switch {
 	case !v.on("log_bin"):
@@ -72,7 +72,7 @@ const enoughPacket = 64 << 20
 // smallPacket is MariaDB's default. Few payloads need more, so only a lower value gets a warning.
 const smallPacket = 16 << 20
 
-func checkPacket(f *facts) []Finding {
+func checkPacket(f *facts) []Result {
 	v := f.mysql.variables.is
 	size, err := strconv.ParseInt(v["max_allowed_packet"], 10, 64)
 	text := "max_allowed_packet is " + display.MiB(size)
@@ -88,7 +88,7 @@ func checkPacket(f *facts) []Finding {
 }
 
 // checkEngines checks that a rollback undoes the application's changes together with its messages.
-func checkEngines(f *facts) []Finding {
+func checkEngines(f *facts) []Result {
 	names, err := f.mysql.notInnoDB.is, f.mysql.notInnoDB.err
 	if err != nil {
 		return cannotTell(err)
@@ -115,7 +115,7 @@ func (m *mysqlFacts) account() string {
 	return backticked(m.user[:max(at, 0)]) + "@" + backticked(m.user[at+1:])
 }
 
-func checkMySQLRights(f *facts) []Finding {
+func checkMySQLRights(f *facts) []Result {
 	m := &f.mysql
 	if m.lacking.err != nil {
 		return cannotTell(m.lacking.err)
@@ -146,7 +146,7 @@ func checkMySQLRights(f *facts) []Finding {
 	return nil
 }
 
-func checkMySQLTransactions(f *facts) []Finding {
+func checkMySQLTransactions(f *facts) []Result {
 	o, err := f.mysql.oldest.is, f.mysql.oldest.err
 	switch {
 	case f.timerSeemsHeld():

@@ -143,7 +143,7 @@ func faultOf(contentType string, start []byte) (fault payloadFault, found bool) 
 
 // checkPayloads warns of recent payloads that a consumer cannot read as their content type says. It
 // shows no part of a payload.
-func checkPayloads(f *facts) (found []Finding) {
+func checkPayloads(f *facts) (found []Result) {
 	if f.payloads.err != nil {
 		return cannotTell(fmt.Errorf("read recent payloads: %w", f.payloads.err))
 	}

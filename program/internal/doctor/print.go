@@ -28,7 +28,7 @@ func (r *Report) Lines(width int) []string {
 		head += ", schema " + r.Schema
 	}
 	lines := []string{display.Safe(head) + ", at " + r.At.Format(time.RFC3339), ""}
-	for _, f := range r.Findings {
+	for _, f := range r.Results {
 		lines = append(lines, f.Lines(width)...)
 	}
 	return append(lines, "", phrase.Count(r.Errors, "error")+", "+phrase.Count(r.Warnings, "warning"))
@@ -36,7 +36,7 @@ func (r *Report) Lines(width int) []string {
 
 // Lines returns the result and its steps, safe for a terminal. Sentences are wrapped at width columns,
 // unless width is 0. Commands are never wrapped, so that they can be copied.
-func (f Finding) Lines(width int) []string {
+func (f Result) Lines(width int) []string {
 	indent := strings.Repeat(" ", textColumn)
 	head := fmt.Sprintf("%-*s  %-*s  ", levelWidth, f.Level, labelWidth, display.Safe(adminview.CheckLabel(f.Name)))
 	lines := wrapped(head, indent, display.Safe(f.Text), width)
@@ -53,7 +53,7 @@ func (f Finding) Lines(width int) []string {
 }
 
 // ServerLines is Lines for the result of Budget.Check.
-func (f Finding) ServerLines(width int) []string {
+func (f Result) ServerLines(width int) []string {
 	f.Name = "server " + f.Name
 	return f.Lines(width)
 }

@@ -18,7 +18,7 @@ func TestUnroutedMessagesAreAnErrorOnceARouteTakesTheirTopic(t *testing.T) {
 			f.status.is.Unrouted[0].Route = "r0"
 		}
 		found := checkRoutes(&f)
-		if !slices.ContainsFunc(found, func(f Finding) bool { return f.Name == "topics" && (f.Level == levelError) == isError }) {
+		if !slices.ContainsFunc(found, func(f Result) bool { return f.Name == "topics" && (f.Level == levelError) == isError }) {
 			t.Errorf("the stored route takes %s: %+v", stored, found)
 		}
 	}

@@ -21,7 +21,7 @@ const (
 // server_version_num.
 const oldestServer = 140000
 
-func checkServer(f *facts) []Finding {
+func checkServer(f *facts) []Result {
 	if f.server.err != nil {
 		return cannotTell(f.server.err)
 	}
@@ -41,7 +41,7 @@ func checkServer(f *facts) []Finding {
 	return fine(text + " is a writable primary")
 }
 
-func checkRole(f *facts) []Finding {
+func checkRole(f *facts) []Result {
 	r := &f.role.is
 	switch {
 	case f.role.err != nil:
@@ -60,7 +60,7 @@ func checkRole(f *facts) []Finding {
 // times in logs. Order, leases and due times depend only on the server's clock.
 const mostApart = time.Second
 
-func checkClock(f *facts) []Finding {
+func checkClock(f *facts) []Result {
 	if f.clock.err != nil {
 		return cannotTell(f.clock.err)
 	}
@@ -87,9 +87,9 @@ func round(d time.Duration) string {
 
 // checkCommits checks whether a crash of the server can lose commits whose messages were already
 // sent.
-func checkCommits(f *facts) []Finding {
+func checkCommits(f *facts) []Result {
 	s := &f.server.is
-	var found []Finding
+	var found []Result
 	var mend []phrase.Step
 	which := f.role.is.LosesCommits
 	for _, of := range which {

@@ -20,9 +20,9 @@ const (
 )
 
 // checkLease checks the settings lease and publish_timeout.
-func checkLease(f *facts) []Finding {
+func checkLease(f *facts) []Result {
 	c := f.Config
-	var found []Finding
+	var found []Result
 	for i := range c.Routes {
 		if r := &c.Routes[i]; r.PublishTimeout > 0 && r.PublishTimeout < shortPublish {
 			found = append(found, warning(fmt.Sprintf("route %s waits only %s for its destination to acknowledge a message. After a slower response, the message is sent again as a duplicate.", r.Name, round(r.PublishTimeout)),

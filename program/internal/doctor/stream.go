@@ -26,7 +26,7 @@ func (f *facts) wantsStream() bool {
 }
 
 // hindrance reports why the WAL cannot be streamed, and adds the effect.
-func (f *facts) hindrance(cause string, mend ...phrase.Step) []Finding {
+func (f *facts) hindrance(cause string, mend ...phrase.Step) []Result {
 	if f.Config.Source == config.SourceWAL {
 		return f.streamProblem(cause+". The configuration requires streaming (source: wal), so a relay exits at startup.", mend...)
 	}
@@ -34,7 +34,7 @@ func (f *facts) hindrance(cause string, mend ...phrase.Step) []Finding {
 }
 
 // streamProblem is an error if the configuration requires streaming, and otherwise a warning.
-func (f *facts) streamProblem(text string, mend ...phrase.Step) []Finding {
+func (f *facts) streamProblem(text string, mend ...phrase.Step) []Result {
 	if f.Config.Source == config.SourceWAL {
 		return wrong(text, mend...)
 	}
@@ -51,7 +51,7 @@ func (f *facts) pollOrRestart(name, value string) []phrase.Step {
 const polled = "Relays poll instead, which delivers every message with slightly higher latency."
 
 // checkSource reports that the settings want no stream, and finds the slot of an earlier one.
-func checkSource(f *facts) []Finding {
+func checkSource(f *facts) []Result {
 	if f.has&stream != 0 {
 		return nil
 	}
@@ -64,7 +64,7 @@ func checkSource(f *facts) []Finding {
 }
 
 // checkWALLevel checks whether the server writes what a stream needs.
-func checkWALLevel(f *facts) []Finding {
+func checkWALLevel(f *facts) []Result {
 	level := f.server.is.WALLevel
 	switch {
 	case level == "logical":
@@ -75,7 +75,7 @@ func checkWALLevel(f *facts) []Finding {
 	return f.hindrance("WAL streaming needs wal_level logical, but it is "+pgreplication.DescribeLevel(level, f.server.is.Number), f.pollOrRestart("wal_level", "logical")...)
 }
 
-func checkStandbys(f *facts) []Finding {
+func checkStandbys(f *facts) []Result {
 	if f.server.is.SynchronousStandbys == "" {
 		return nil
 	}
@@ -87,7 +87,7 @@ func checkStandbys(f *facts) []Finding {
 }
 
 // checkReplication checks whether the role may stream.
-func checkReplication(f *facts) []Finding {
+func checkReplication(f *facts) []Result {
 	role := &f.streamer.is
 	switch {
 	case f.streamer.err != nil:
@@ -108,7 +108,7 @@ func (f *facts) publicationName() string {
 	return cmp.Or(f.Config.WAL.Publication, wal.DefaultPublication(f.schema()))
 }
 
-func checkPublication(f *facts) []Finding {
+func checkPublication(f *facts) []Result {
 	if f.publication.err != nil {
 		return cannotTell(f.publication.err)
 	}
@@ -156,7 +156,7 @@ func (f *facts) ownSlot() (name string, ours *postgres.SlotFacts) {
 }
 
 // checkCapacity checks whether the server has a free slot and a free connection for the stream.
-func checkCapacity(f *facts) []Finding {
+func checkCapacity(f *facts) []Result {
 	if f.slots.err != nil {
 		return nil // the check of the other slots says so
 	}
@@ -181,7 +181,7 @@ func checkCapacity(f *facts) []Finding {
 }
 
 // checkSlot checks the relays' own slot, and how much of the log it keeps on the server's disk.
-func checkSlot(f *facts) []Finding {
+func checkSlot(f *facts) []Result {
 	if f.slots.err != nil {
 		return nil // the check of the other slots says so
 	}
@@ -222,12 +222,12 @@ func (f *facts) slotBacklog() phrase.Step {
 
 // checkOtherSlots checks the slots that do not belong to the relays. They can also fill the
 // server's disk.
-func checkOtherSlots(f *facts) []Finding {
+func checkOtherSlots(f *facts) []Result {
 	if f.slots.err != nil {
 		return cannotTell(f.slots.err)
 	}
 	own, _ := f.ownSlot()
-	var found []Finding
+	var found []Result
 	for i := range f.slots.is {
 		if s := &f.slots.is[i]; s.Name != own {
 			found = append(found, named("slot "+s.Name, otherSlot(s, int64(f.Config.WAL.MaxRetained)))...)
@@ -236,7 +236,7 @@ func checkOtherSlots(f *facts) []Finding {
 	return found
 }
 
-func otherSlot(s *postgres.SlotFacts, limit int64) []Finding {
+func otherSlot(s *postgres.SlotFacts, limit int64) []Result {
 	text, leftOver := "this slot does not belong to Postrider", false
 	if s.Plugin == postgres.StreamPlugin && strings.HasPrefix(s.Name, "postrider_") {
 		text = "this slot seems to belong to a relay with another configuration, or to this database before it was renamed"

@@ -11,11 +11,11 @@ import (
 )
 
 // checkTLS says what is verified of a server's certificate. It is silent if the URL does not ask for TLS.
-func checkTLS(f *facts) []Finding {
+func checkTLS(f *facts) []Result {
 	return append(tlsOf("the database connection", f.Config.Database), tlsOf("the direct_database connection", f.Config.DirectDatabase)...)
 }
 
-func tlsOf(connection string, d config.Database) []Finding {
+func tlsOf(connection string, d config.Database) []Result {
 	switch tlsLevel(d) {
 	case dburl.TLSEncrypted:
 		fix := "end the URL with sslmode=verify-full, and add sslrootcert=FILE"

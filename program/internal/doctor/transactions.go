@@ -20,7 +20,7 @@ const (
 
 // checkTransactions checks for transactions that have been open for a long time, in this database
 // and in others.
-func checkTransactions(f *facts) []Finding {
+func checkTransactions(f *facts) []Result {
 	if f.transactions.err != nil {
 		return cannotTell(f.transactions.err)
 	}
@@ -34,7 +34,7 @@ func checkTransactions(f *facts) []Finding {
 			hidden++
 		}
 	}
-	var found []Finding
+	var found []Result
 	if role := &f.role.is; hidden > 0 && f.role.err == nil && !role.ReadsStatistics {
 		// A relay does not need the privilege, so this is the normal case on a busy server.
 		found = fine("not checked: "+phrase.Count(hidden, "open transaction")+" of other roles, whose age this role is not allowed to see",
@@ -55,12 +55,12 @@ func (f *facts) timerSeemsHeld() bool {
 }
 
 // seeTimers takes the place of the oldest transaction, which an operator would take for the timer's holder.
-func seeTimers() []Finding {
+func seeTimers() []Result {
 	return warning("an open transaction seems to hold an overdue timer, and it need not be the oldest one.", phrase.Say("Follow the steps for the timers below. Then run doctor again."))
 }
 
 // oldest checks the oldest open transaction of this database, or of the other databases.
-func (f *facts) oldest(here bool, where string) []Finding {
+func (f *facts) oldest(here bool, where string) []Result {
 	open := f.transactions.is // the oldest first
 	i := slices.IndexFunc(open, func(o postgres.OpenTransaction) bool { return o.Here == here && o.Age >= 0 })
 	if i < 0 {

@@ -37,7 +37,7 @@ func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables 
 }
 
 // checkAdoptedGuesses reports columns that skip, delay or overwrite rows only because of their names.
-func checkAdoptedGuesses(f *facts) (found []Finding) {
+func checkAdoptedGuesses(f *facts) (found []Result) {
 	for _, t := range f.adopted.is {
 		if t.guesses.err != nil {
 			found = append(found, cannotTell(t.guesses.err)...)
@@ -53,7 +53,7 @@ func checkAdoptedGuesses(f *facts) (found []Finding) {
 
 // checkAdopted reports rows that came into an adopted table without an INSERT. The check of the
 // routes reports faults and refused rows.
-func checkAdopted(f *facts) (found []Finding) {
+func checkAdopted(f *facts) (found []Result) {
 	if f.adopted.err != nil && f.status.err == nil {
 		return cannotTell(f.adopted.err)
 	}
@@ -74,7 +74,7 @@ func checkAdopted(f *facts) (found []Finding) {
 }
 
 // checkAdoptedVersion reports tables that have the first trigger.
-func checkAdoptedVersion(f *facts) (found []Finding) {
+func checkAdoptedVersion(f *facts) (found []Result) {
 	for _, t := range f.adopted.is {
 		if t.Version == 0 {
 			found = append(found, warning("the trigger on "+t.Source+" is from an older version. It changes the result of lastval() in your application, and can break a data-only restore.",
@@ -85,7 +85,7 @@ func checkAdoptedVersion(f *facts) (found []Finding) {
 }
 
 // checkCaptured lists the captured tables that work. The check of the routes reports the others.
-func checkCaptured(f *facts) (found []Finding) {
+func checkCaptured(f *facts) (found []Result) {
 	for _, t := range f.status.is.Captured {
 		if t.Problem == "" {
 			found = append(found, fine(adminview.Captured(t))...)

@@ -15,7 +15,7 @@ import (
 const mostTables = 3
 
 // checkSpace reports the size of the tables.
-func checkSpace(f *facts) []Finding {
+func checkSpace(f *facts) []Result {
 	if f.sizes.err != nil {
 		return cannotTell(f.sizes.err)
 	}
@@ -47,11 +47,11 @@ const (
 )
 
 // checkVacuum checks whether the server removes dead rows.
-func checkVacuum(f *facts) []Finding {
+func checkVacuum(f *facts) []Result {
 	if f.sizes.err != nil {
 		return nil // the check of the space says so
 	}
-	var found []Finding
+	var found []Result
 	if !f.server.is.Autovacuum {
 		found = warning("autovacuum does not run on this server, because autovacuum or track_counts is off. "+bloat,
 			slices.Concat(f.setting("autovacuum", "on", false), f.setting("track_counts", "on", false))...)
@@ -81,9 +81,9 @@ func checkVacuum(f *facts) []Finding {
 }
 
 // checkFreezing checks the age of the oldest transaction IDs.
-func checkFreezing(f *facts) []Finding {
+func checkFreezing(f *facts) []Result {
 	schema, server := f.schema(), &f.server.is
-	var found []Finding
+	var found []Result
 	if server.OldestAge > server.FailsafeAge {
 		text := fmt.Sprintf("database %s is close to transaction ID wraparound: its oldest ID is %s old. %s", server.OldestDatabase, transactions(server.OldestAge), wraparound)
 		found = wrong(text, phrase.Say(vacuumBlockers), phrase.SQL("VACUUM", fmt.Sprintf("now, as a superuser in database %q", server.OldestDatabase)))

@@ -183,7 +183,7 @@ func checker(c *config.Config, inRelay bool) func(context.Context) ([]dashboard.
 		if report == nil {
 			return nil, err
 		}
-		for _, f := range report.Findings {
+		for _, f := range report.Results {
 			if inRelay || f.HidesRows || !slices.Contains([]string{"role", "rights", "replication"}, f.Name) {
 				checks = append(checks, dashboard.Check{Name: f.Name, Level: f.Level, Text: f.Text, Mend: f.Mend})
 			}

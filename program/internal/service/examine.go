@@ -88,10 +88,10 @@ func (b *BudgetCheck) Ask(ctx context.Context, c *config.Config) {
 }
 
 // Findings returns one finding for each server that has answered. Its name is the server's.
-func (b *BudgetCheck) Findings() []doctor.Finding {
+func (b *BudgetCheck) Findings() []doctor.Result {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c, found := b.Config, []doctor.Finding{}
+	c, found := b.Config, []doctor.Result{}
 	counts, relays := countByServer(c.Fleet.Databases), b.relays
 	if relays == 0 {
 		relays = max(c.Fleet.RelaysPerDatabase, 2)

@@ -17,7 +17,7 @@ const watchLogEvery = time.Minute
 // logWatch reports harmful changes that were made to the log by hand and that do not stop
 // the relay. The relay itself reports those that stop it. It is safe for concurrent use.
 type logWatch struct {
-	find func(context.Context) ([]admin.LogProblem, error)
+	find func(context.Context) ([]admin.Damage, error)
 	log  *slog.Logger
 
 	mu    sync.Mutex
@@ -25,7 +25,7 @@ type logWatch struct {
 }
 
 func newLogWatch(db database.Database, log *slog.Logger) *logWatch {
-	return &logWatch{log: log, find: func(ctx context.Context) (all []admin.LogProblem, err error) {
+	return &logWatch{log: log, find: func(ctx context.Context) (all []admin.Damage, err error) {
 		tables, err := db.Status(ctx) // the relay may have started during a reshard
 		if err != nil {
 			return nil, err

@@ -77,12 +77,12 @@ func (c *checker) waitingOn(name string) (byKey map[string]int, all int) {
 func checkBacklog(b storage.Backlog, byKey map[string]int, all int, wrong func(string, ...any)) {
 	const holder = 1 // the failed message that blocks the others
 	for _, key := range b.Keys {
-		if key.Messages > byKey[key.Name]+holder {
+		if int(key.Messages) > byKey[key.Name]+holder {
 			wrong("%d messages of key %s, but %d wait", key.Messages, key.Name, byKey[key.Name])
 		}
 	}
 	for _, tenant := range b.Tenants {
-		if tenant.Messages > all {
+		if int(tenant.Messages) > all {
 			wrong("%d messages of tenant %s, but %d wait in all", tenant.Messages, tenant.Name, all)
 		}
 	}

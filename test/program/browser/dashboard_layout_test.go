@@ -67,7 +67,7 @@ func (f *staged) Status(ctx context.Context, o admin.StatusOptions) (admin.Statu
 	}
 	billing.Shards[0].Tail += total
 	billing.Pending, billing.OldestPending = 40+unsent, s.At.Add(-time.Second)
-	billing.Traffic = []admin.Traffic{{Relay: "relay-1", Sent: uint64(total - unsent), Rate: rate, At: s.At}}
+	billing.Traffic = []admin.RelayTraffic{{Relay: "relay-1", Sent: uint64(total - unsent), Rate: rate, At: s.At}}
 	return s, nil
 }
 

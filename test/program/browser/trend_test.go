@@ -27,7 +27,7 @@ func (b *backlogs) Status(ctx context.Context, o admin.StatusOptions) (admin.Sta
 		r := &s.Routes[i]
 		if r.Pending, r.OldestPending = 1314+12*seconds, b.began.Add(-time.Hour); r.Name == "orders" {
 			r.Pending = 900_000 - 450*seconds
-			r.Traffic = []admin.Traffic{{Relay: "relay-1", Sent: uint64(450 * seconds), Rate: 450, At: s.At}}
+			r.Traffic = []admin.RelayTraffic{{Relay: "relay-1", Sent: uint64(450 * seconds), Rate: 450, At: s.At}}
 		} else if len(r.Shards) > 0 {
 			r.Shards[0].Tail += 12 * seconds // the growth comes from new messages
 		}

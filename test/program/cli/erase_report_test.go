@@ -22,7 +22,7 @@ func TestEraseHidesReportedErrors(t *testing.T) {
 				_, err := store.Look(t.Context(), storage.Member{Owner: owner, Routes: []string{"r"}}, time.Hour)
 				if err == nil {
 					err = store.Report(t.Context(), owner, storage.Report{At: then.Add(age), Troubles: []storage.Trouble{
-						{Route: "r", Error: marker, Last: then}, {Route: "r", Error: "later", Last: then.Add(age + time.Hour)},
+						{Route: "r", Error: marker, LastAt: then}, {Route: "r", Error: "later", LastAt: then.Add(age + time.Hour)},
 					}})
 				}
 				if err != nil {

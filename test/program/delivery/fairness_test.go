@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
@@ -25,7 +25,7 @@ func startSmall(d *deployment.Deployment, flags string) *programs.Process {
 	return d.Start("--limits-in-flight-messages 100 " + d.Config("hook: noisy, quiet") + " " + flags)
 }
 
-func awaitReport(d *deployment.Deployment, has func(admin.Backlog) bool) {
+func awaitReport(d *deployment.Deployment, has func(storage.Backlog) bool) {
 	d.T.Helper()
 	d.Await("the relay reports the backlog", func() bool { return slices.ContainsFunc(d.Status().Backlogs, has) })
 }
@@ -37,7 +37,7 @@ func TestFairnessBesideAHotKey(t *testing.T) {
 		d.Commit(deployment.Messages(quiet, 20, 20))
 		relay := startSmall(d, "")
 		d.AwaitQuiet("hook", neighbour, backlog)
-		awaitReport(d, func(b admin.Backlog) bool { return len(b.Keys) > 0 })
+		awaitReport(d, func(b storage.Backlog) bool { return len(b.Keys) > 0 })
 		d.Run(0, "status --check --max-age 1h", "key noisy-0")
 		d.Run(0, "keys", "key noisy-0")
 		neighbour.Release()
@@ -57,7 +57,7 @@ func TestFairnessBesideATenant(t *testing.T) {
 		d.RouteSettings = ", tenant_header: Tenant"
 		relay := startSmall(d, "")
 		d.AwaitQuiet("hook", neighbour, backlog)
-		awaitReport(d, func(b admin.Backlog) bool { return len(b.Tenants) > 0 && b.Tenants[0].Name == noisy })
+		awaitReport(d, func(b storage.Backlog) bool { return len(b.Tenants) > 0 && b.Tenants[0].Name == noisy })
 		neighbour.Release()
 		d.AwaitInOrder("hook", noisy)
 		relay.Stop()
@@ -116,7 +116,7 @@ func TestFairnessAtAnExplicitLimit(t *testing.T) {
 	neighbour := d.SlowNeighbour()
 	d.Commit(deployment.Messages(noisy, backlog, 1))
 	relay := startSmall(d, "--limits-parked-pending 150")
-	awaitReport(d, func(b admin.Backlog) bool { return b.LimitReached })
+	awaitReport(d, func(b storage.Backlog) bool { return b.LimitReached })
 	neighbour.Release()
 	d.AwaitInOrder("hook", noisy)
 	d.Await("the report ends", func() bool { return d.Status().Backlogs == nil })

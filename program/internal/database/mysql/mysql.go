@@ -174,8 +174,8 @@ func (s *server) Ping(ctx context.Context) error { return s.pool.PingContext(ctx
 
 // The store starts its own work, and reports changed tables in its status.
 
-func (*server) Start(context.Context) (stop func(), err error)           { return func() {}, nil }
-func (*server) Inspect(context.Context, int) ([]admin.LogProblem, error) { return nil, nil }
+func (*server) Start(context.Context) (stop func(), err error)       { return func() {}, nil }
+func (*server) Inspect(context.Context, int) ([]admin.Damage, error) { return nil, nil }
 
 func (s *server) Close() error {
 	s.mu.Lock()

@@ -144,7 +144,7 @@ func (p *DB) Report(ctx context.Context, logger *slog.Logger) {
 	p.warnOfAdopted(ctx, logger)
 }
 
-func (p *DB) Inspect(ctx context.Context, shard int) ([]admin.LogProblem, error) {
+func (p *DB) Inspect(ctx context.Context, shard int) ([]admin.Damage, error) {
 	return postgres.Inspect(ctx, p.Pool, p.Schema, shard)
 }
 

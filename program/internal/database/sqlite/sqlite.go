@@ -223,11 +223,11 @@ func (s *sqlite) Examine(_ context.Context, patient *doctor.Patient) error {
 
 // A file has no standby, no roles and no stream, and nothing to report.
 
-func (*sqlite) Primary(context.Context) error                            { return nil }
-func (*sqlite) Explain(_ context.Context, err error) error               { return err }
-func (*sqlite) Report(context.Context, *slog.Logger)                     {}
-func (*sqlite) Start(context.Context) (stop func(), err error)           { return func() {}, nil }
-func (*sqlite) Inspect(context.Context, int) ([]admin.LogProblem, error) { return nil, nil }
+func (*sqlite) Primary(context.Context) error                        { return nil }
+func (*sqlite) Explain(_ context.Context, err error) error           { return err }
+func (*sqlite) Report(context.Context, *slog.Logger)                 {}
+func (*sqlite) Start(context.Context) (stop func(), err error)       { return func() {}, nil }
+func (*sqlite) Inspect(context.Context, int) ([]admin.Damage, error) { return nil, nil }
 
 func (s *sqlite) Close() error {
 	var errs []error
