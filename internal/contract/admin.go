@@ -11,12 +11,6 @@ type Erasable[Store any] interface {
 	Eraser() Store
 }
 
-// Reshardable is an optional interface of an admin.Store. "postrider reshard" requires it. Store is reshard.Store.
-type Reshardable[Store any] interface {
-	// Resharder returns the store's operations for more shards.
-	Resharder() Store
-}
-
 // TopicHistory reports whether a route has, or may have had, a message's topic at any time since the
 // message was enqueued.
 type TopicHistory func(shard int, seq int64, topic string) bool

@@ -53,9 +53,10 @@ const (
 )
 
 // Resharder returns the operations behind `postrider reshard`.
-func (a *Admin) Resharder() reshard.Store { return resharder{a} }
+func (a *Admin) Resharder() Resharder { return Resharder{a} }
 
-type resharder struct{ *Admin }
+// Resharder gives an outbox more shards.
+type Resharder struct{ *Admin }
 
 // split is one run of the command.
 type split struct {
@@ -68,13 +69,13 @@ type split struct {
 	moved    int64
 }
 
-// Counts implements reshard.Store.
-func (r resharder) Counts(ctx context.Context) ([]int, error) {
+// Counts returns each number of shards that the outbox has had.
+func (r Resharder) Counts(ctx context.Context) ([]int, error) {
 	return reshard.Counts(ctx, r.db, r.schema.Name())
 }
 
-// Plan implements reshard.Store.
-func (r resharder) Plan(ctx context.Context, o reshard.Options) (plan reshard.Plan, err error) {
+// Plan describes the change, and changes nothing. Running relays are not an error here.
+func (r Resharder) Plan(ctx context.Context, o reshard.Options) (plan reshard.Plan, err error) {
 	s := &split{Admin: r.Admin, Options: o}
 	if reshard.Running(ctx, r.db, r.schema.Name()) {
 		return plan, errOtherSplit
@@ -90,8 +91,8 @@ func (r resharder) Plan(ctx context.Context, o reshard.Options) (plan reshard.Pl
 
 var errOtherSplit = &reshard.Refusal{Why: "another postrider reshard is running", Next: phrase.Say("wait until it has finished")}
 
-// Run implements reshard.Store.
-func (r resharder) Run(ctx context.Context, o reshard.Options) (reshard.Result, error) {
+// Run makes the change. After an error the outbox has its old shards, unless the error wraps reshard.ErrInDoubt.
+func (r Resharder) Run(ctx context.Context, o reshard.Options) (reshard.Result, error) {
 	s := &split{Admin: r.Admin, Options: o}
 	if err := s.transaction(ctx, pgtx.Read, func() error { return s.requireReady(ctx) }); err != nil {
 		return reshard.Result{}, err

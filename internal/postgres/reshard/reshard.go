@@ -1,9 +1,8 @@
-// Package reshard has the types that `postrider reshard` shares with package pgstore, which does the work. It also
+// Package reshard has the types that `postrider reshard` shares with package postgres, which does the work. It also
 // tells producers and relays what that command has done. docs/design/reshard.md describes the protocol.
 package reshard
 
 import (
-	"context"
 	"errors"
 	"time"
 
@@ -15,16 +14,6 @@ const Action = "reshard"
 
 // ErrInDoubt means that the change may have been committed.
 var ErrInDoubt = errors.New("the database did not confirm the commit")
-
-// Store divides each shard of an outbox into several.
-type Store interface {
-	// Counts returns each number of shards that the outbox has had.
-	Counts(ctx context.Context) ([]int, error)
-	// Plan describes the change, and changes nothing. Running relays are not an error here.
-	Plan(ctx context.Context, o Options) (Plan, error)
-	// Run makes the change. After an error the outbox has its old shards, unless the error wraps ErrInDoubt.
-	Run(ctx context.Context, o Options) (Result, error)
-}
 
 // Options are the command's flags. All are required, except for Note and IgnoreSlots.
 type Options struct {
