@@ -24,14 +24,14 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 		return nil
 	}
 	now, inspectAt := time.Now(), l.nextInspection
-	if l.watch.pace.silence.Quiet() {
+	if l.watch.pauses.silence.Quiet() {
 		inspectAt = inspectAt.Add(quietInspectionDelay)
 	}
 	if now.After(l.nextHeal) { // one poll may wake all shards, which would each open a connection
-		backoff.Pause(ctx, l.watch.pace.renewalDelay(l.reader.shard))
+		backoff.Pause(ctx, l.watch.pauses.renewalDelay(l.reader.shard))
 	}
 	if now.After(inspectAt) {
-		l.nextInspection = l.store.pace.nextCheck(l.reader.shard, now, inspectEvery)
+		l.nextInspection = l.store.pauses.nextCheck(l.reader.shard, now, inspectEvery)
 		if err := l.store.inspectShared(ctx, l.watch, l.reader.shard); err != nil {
 			return err
 		}
@@ -40,7 +40,7 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 		}
 	}
 	if now.After(l.nextHeal) {
-		l.nextHeal = l.store.pace.nextCheck(l.reader.shard, now, healEvery)
+		l.nextHeal = l.store.pauses.nextCheck(l.reader.shard, now, healEvery)
 		var err error
 		if l.healedUpTo, err = l.cursor.Heal(ctx, l.healedUpTo); err != nil {
 			return err
@@ -51,13 +51,13 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 
 // checksPostponed reports whether checkLog has to wait for a moment. It never does after a change was noticed.
 func (l *lease) checksPostponed() bool {
-	return l.watch.pace.checksPostponed() && !l.nextInspection.IsZero()
+	return l.watch.pauses.checksPostponed() && !l.nextInspection.IsZero()
 }
 
 // nextCheck returns when a lease that has nothing else to do calls checkLog. In a long silence the
 // inspection waits for a heal, or for the next message.
 func (l *lease) nextCheck() time.Time {
-	postponed := l.watch.pace.silence.Quiet() && !l.nextInspection.IsZero()
+	postponed := l.watch.pauses.silence.Quiet() && !l.nextInspection.IsZero()
 	if postponed || l.nextHeal.Before(l.nextInspection) {
 		return l.nextHeal
 	}
@@ -70,7 +70,7 @@ func (l *lease) nextCheck() time.Time {
 func (l *lease) skipFirstPoll(now time.Time) {
 	if now.Sub(l.takenAt) < inspectionValidFor && l.cursor.Origin == l.watch.firstOrigins[l.reader.shard] {
 		l.tail = min(l.cursor.Tail, maxNumber)
-		l.nextInspection = l.store.pace.nextCheck(l.reader.shard, now, inspectEvery)
+		l.nextInspection = l.store.pauses.nextCheck(l.reader.shard, now, inspectEvery)
 	}
 }
 
@@ -158,7 +158,7 @@ const lookForChangesEvery = 500 * time.Millisecond
 func (w *watch) recordLogsChanged() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.logsChanged, w.resting = time.Now(), 0
+	w.logsChanged, w.skipped = time.Now(), 0
 	for _, l := range w.waiting {
 		l.nextInspection = time.Time{}
 	}
@@ -176,7 +176,7 @@ func (w *watch) logsChangedAt() time.Time {
 // does nothing: the next message brings an inspection anyway.
 func (w *watch) lookForChanges(ctx context.Context) error {
 	now := time.Now()
-	if now.Before(w.nextLookForChanges) || w.pace.silence.Quiet() || w.pace.checksPostponed() {
+	if now.Before(w.nextLookForChanges) || w.pauses.silence.Quiet() || w.pauses.checksPostponed() {
 		return nil
 	}
 	w.nextLookForChanges = now.Add(lookForChangesEvery)

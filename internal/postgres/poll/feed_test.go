@@ -21,7 +21,7 @@ type hangingDB struct {
 func (db hangingDB) Query(context.Context, string, ...any) (pgx.Rows, error) { return nil, <-db.answer }
 
 func joinedLease(db postgres.DB) *lease {
-	return &lease{watch: newWatch(db, "", 1, newPace(Config{})), notices: make(chan notice, 1), feed: feed{joined: true, wake: make(chan struct{}, 1)}}
+	return &lease{watch: newWatch(db, "", 1, newPauses(Config{})), notices: make(chan notice, 1), feed: feed{joined: true, wake: make(chan struct{}, 1)}}
 }
 
 func TestTheStreamDoesNotWaitForAPoll(t *testing.T) {

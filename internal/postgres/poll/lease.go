@@ -123,7 +123,7 @@ func newLease(s *Store, w *watch, claim storage.Claim, match func(string) bool, 
 	if now := time.Now(); !c.AnyParked {
 		l.nextParked = now.Add(lookForParkedEvery)
 		l.noneDueSoon = true
-		l.nextHeal = s.pace.nextCheck(claim.Shard, now, healEvery)
+		l.nextHeal = s.pauses.nextCheck(claim.Shard, now, healEvery)
 	}
 	// Unsettled numbers count as missing until they are read again.
 	for id, numbers := range c.Gaps {
@@ -206,7 +206,7 @@ func (l *lease) Receive(ctx context.Context, max int) ([]storage.Delivery, error
 			n := min(max, len(l.ready))
 			out := l.ready[:n:n]
 			l.ready = l.ready[n:]
-			l.store.pace.noteMessages() // parked messages count, too
+			l.store.pauses.noteMessages() // parked messages count, too
 			return out, nil
 		}
 		var err error

@@ -30,8 +30,8 @@ type lendingPool interface {
 	Stat() *pgxpool.Stat
 }
 
-// listener waits for notifications on a connection of its own. It ends after any failure. The watch then polls at its
-// usual pace.
+// listener waits for notifications on a connection of its own. It ends after any failure. The watch then polls as it
+// does without one.
 type listener struct {
 	pool     lendingPool
 	schema   postgres.Schema
@@ -43,10 +43,10 @@ type listener struct {
 
 	lastSilent time.Time // the last poll in a silence; watch.mu guards it
 
-	mu        sync.Mutex
-	listening bool
-	armedAt   time.Time // when the latest test notification was sent
-	heardAt   time.Time // when the latest notification came, whoever had sent it
+	mu         sync.Mutex
+	listening  bool
+	testSentAt time.Time // when the latest test notification was sent
+	heardAt    time.Time // when the latest notification came, whoever had sent it
 }
 
 func startListener(pool lendingPool, schema postgres.Schema, changed func()) *listener {
@@ -129,13 +129,13 @@ func (l *listener) lastHeard() time.Time {
 func (l *listener) works() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.ended() && l.heardAt.After(l.armedAt)
+	return !l.ended() && l.heardAt.After(l.testSentAt)
 }
 
 // notePoll keeps the listener running while there are polls and silences.
-func (l *listener) notePoll(now time.Time, silent bool) {
+func (l *listener) notePoll(now time.Time, isSilent bool) {
 	l.watchdog.Reset(abandonedAfter)
-	if silent {
+	if isSilent {
 		l.lastSilent = now
 	} else if now.Sub(l.lastSilent) > unusedAfter {
 		l.stop()
@@ -150,12 +150,12 @@ func (l *listener) arm(lastMessage, now time.Time) bool {
 	defer l.mu.Unlock()
 	switch {
 	case !l.listening:
-	case l.armedAt.After(l.heardAt):
-		if now.Sub(l.armedAt) > pgwake.TestTimeout {
+	case l.testSentAt.After(l.heardAt):
+		if now.Sub(l.testSentAt) > pgwake.TestTimeout {
 			l.stop()
 		}
-	case !l.armedAt.After(lastMessage) || now.Sub(l.heardAt) > pgwake.TestEvery:
-		l.armedAt = now
+	case !l.testSentAt.After(lastMessage) || now.Sub(l.heardAt) > pgwake.TestEvery:
+		l.testSentAt = now
 		go pgwake.Arm(l.ctx, l.pool, l.schema) //nolint:errcheck // the test notification then does not arrive
 	}
 	return l.listening

@@ -31,7 +31,7 @@ const (
 // lease. It returns storage.ErrFenced if another relay has taken the lease.
 func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	if len(outcomes) == 0 {
-		backoff.Pause(ctx, l.store.pace.renewalDelay(l.reader.shard))
+		backoff.Pause(ctx, l.store.pauses.renewalDelay(l.reader.shard))
 	}
 	if err := l.awaitVisible(ctx, l.cursor.DB(), l.mustBeVisible(outcomes)); err != nil {
 		return err

@@ -28,7 +28,7 @@ func TestThePauseAfterASilence(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p := s.pace
+			p := s.pauses
 			p.silence.SetLimit(c.limit)
 			time.Sleep(time.Hour)
 			if polled, streamed := p.next(time.Hour, false), p.streamed(); polled != c.polled || streamed != c.streamed {
@@ -47,7 +47,7 @@ func TestThePauseAfterASilence(t *testing.T) {
 func TestAStreamedMessageAfterASilenceWaitsForNoPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := joinedLease(hangingDB{})
-		l.store, l.begun, l.match = &Store{pace: l.watch.pace}, true, func(string) bool { return true }
+		l.store, l.begun, l.match = &Store{pauses: l.watch.pauses}, true, func(string) bool { return true }
 		l.reader, l.cursor = &reader{}, &postgres.Cursor{}
 		l.queue = l.newQueue()
 		l.feed.subscription = &subscription{lease: l, checked: true}
@@ -68,7 +68,7 @@ func TestTheMessageThatEndsASleepPrecedesTheInspection(t *testing.T) {
 		l := joinedLease(hangingDB{})
 		l.cursor, l.nextInspection = &postgres.Cursor{}, time.Now()
 		time.Sleep(time.Minute)
-		l.watch.recordSleep(true, true)
+		l.watch.recordIdleState(true, true)
 		if err := l.checkLog(t.Context(), shardResult{}); err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +76,7 @@ func TestTheMessageThatEndsASleepPrecedesTheInspection(t *testing.T) {
 		if l.checksPostponed() {
 			t.Error("the inspection does not follow")
 		}
-		l.watch.recordSleep(true, true)
+		l.watch.recordIdleState(true, true)
 		if l.nextInspection = (time.Time{}); l.checksPostponed() {
 			t.Error("the inspection waits although a change was noticed")
 		}

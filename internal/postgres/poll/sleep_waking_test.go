@@ -40,7 +40,7 @@ func TestChangesReachARelayWhileLoadWakesIt(t *testing.T) {
 			s := startSleeper(t)
 			s.exec(`SELECT {s}.enqueue(topic => 'orders', payload => '{}', type => 'old')`)
 			s.awaitSleep()
-			s.await("the store vouches for a calm", func() bool { return s.vouchesSince(time.Now()) })
+			s.await("the store vouches that nothing has changed", func() bool { return s.vouchesSince(time.Now()) })
 			asleep := time.Now()
 			underLoad := func(what string, ok func() bool) {
 				t.Helper()

@@ -1,8 +1,7 @@
 // Package poll finds committed messages by polling PostgreSQL.
 //
-// Most applications do not need it, because postrider.Work and pgrelay.New set it up for them. Use
-// it to change the polling intervals or to add streaming: call [New] with a [Config], and pass the
-// [Store] to relay.New.
+// Its [Store] is the storage.Store of PostgreSQL. pgrelay.New and the program create it. wake_state.go says when it
+// polls.
 //
 // It delivers every committed message, and none that was rolled back. It keeps the order of each
 // key. A transaction that stays open does not delay the messages of other transactions, whether it
@@ -80,7 +79,7 @@ type Config struct {
 // for concurrent use.
 type Store struct {
 	cfg       Config
-	pace      *pace
+	pauses    *pauses
 	batches   batching.Queue
 	lockWaits chan struct{}
 	firer     timers.Firer
@@ -152,16 +151,16 @@ func New(cfg Config) (*Store, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("poll: %w", err)
 	}
-	pace := newPace(cfg)
-	pace.grows = grows
+	pauses := newPauses(cfg)
+	pauses.grows = grows
 	return &Store{
-		lockWaits: make(chan struct{}, lockWaitsAtOnce), cfg: cfg, pace: pace, stood: make(map[postgres.RouteShard]*postgres.Stood),
+		lockWaits: make(chan struct{}, lockWaitsAtOnce), cfg: cfg, pauses: pauses, stood: make(map[postgres.RouteShard]*postgres.Stood),
 		firer: postgres.TimerFirer(cfg.Pool, cfg.Schema),
 	}, nil
 }
 
 // Idle reports whether the store is currently polling at its idle rate; see Config.IdleInterval.
-func (s *Store) Idle() bool { return s.pace.idle() }
+func (s *Store) Idle() bool { return s.pauses.idle() }
 
 // Shards reads the number of shards from the database. It returns postgres.ErrNoSchema if
 // tables are missing or incomplete. It returns postgres.ErrNewerSchema if a later version has
@@ -180,8 +179,8 @@ func (s *Store) Shards(ctx context.Context) (int, error) {
 	s.opening.Lock()
 	defer s.opening.Unlock()
 	if known := s.watch.Load(); known == nil || known.shards() != status.Shards {
-		w := newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.pace)
-		w.sleep = sleep{pool: lenderOf(s.cfg, s.pace), stream: s.cfg.Stream}
+		w := newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.pauses)
+		w.wake = wake{pool: lenderOf(s.cfg, s.pauses), stream: s.cfg.Stream}
 		// The first poll takes all sequences for changed, and so voids earlier inspections. If it
 		// fails here, the leases' first poll does that, or reports the error.
 		_, _ = w.poll(ctx, w.sql)
@@ -206,7 +205,7 @@ func (s *Store) opened(ctx context.Context) (int, *watch, error) {
 // holds the lease. It also returns an error if something could hide messages from the lease, or if
 // sequence numbers of the shard were reissued; see postgres.Acquire.
 func (s *Store) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease, error) {
-	s.pace.silence.SetLimit(contract.MaxPollInterval(ctx))
+	s.pauses.silence.SetLimit(contract.MaxPollInterval(ctx))
 	lease, err := s.acquire(ctx, claim)
 	return lease, markUnreachable(markDiskFull(err))
 }
@@ -320,7 +319,7 @@ func (f wakingFirer) Fire(ctx context.Context) (timers.Pass, error) {
 
 // expectMessages ends the store's silence, and brings the next poll forward.
 func (s *Store) expectMessages() {
-	s.pace.noteMessages()
+	s.pauses.noteMessages()
 	if w := s.watch.Load(); w != nil {
 		w.signalLeader()
 	}

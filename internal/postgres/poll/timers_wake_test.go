@@ -15,9 +15,9 @@ func (p fixedPass) Fire(context.Context) (timers.Pass, error) { return timers.Pa
 
 func TestFiredTimerEndsTheWaitForAnIdlePoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Store{pace: newPace(Config{MinInterval: time.Millisecond, MaxInterval: time.Second, IdleInterval: time.Hour, IdleAfter: time.Hour})}
+		s := &Store{pauses: newPauses(Config{MinInterval: time.Millisecond, MaxInterval: time.Second, IdleInterval: time.Hour, IdleAfter: time.Hour})}
 		began := time.Now()
-		s.watch.Store(&watch{pace: s.pace, interval: time.Hour, createdAt: began, lastPollEnd: began, wakeLeader: make(chan struct{}, 1)})
+		s.watch.Store(&watch{pauses: s.pauses, interval: time.Hour, createdAt: began, lastPollEnd: began, wakeLeader: make(chan struct{}, 1)})
 		go func() {
 			for _, pass := range []fixedPass{{}, {Fired: 1}} {
 				time.Sleep(time.Minute)

@@ -32,7 +32,7 @@ type watch struct {
 	schema           postgres.Schema
 	sql              string
 	sqlWithParked    string // also asks whether lookForParked has anything to look at
-	pace             *pace
+	pauses           *pauses
 	inspections      []inspection    // by shard
 	reads            []chan struct{} // by shard; see readsAtOnce
 	serverInspection inspection
@@ -44,14 +44,14 @@ type watch struct {
 	leases      []*lease // the oldest first
 	lastMark    int      // index of the last lease whose mark was looked for
 	waiting     []*lease
-	resting     int // so many leases at the front of waiting rest; see restPerLease
-	restUntil   time.Time
+	skipped     int // so many leases at the front of waiting are skipped; see skipPerLease
+	skipUntil   time.Time
 	hasLeader   bool
 	nextPoll    time.Time     // by the leader
 	wakeLeader  chan struct{} // since another lease cannot wait until nextPoll
 	polls       int64         // how many polls have begun
 	logsChanged time.Time     // see recordLogsChanged
-	sleep       sleep
+	wake        wake
 
 	// Only the leader uses these fields.
 	timer              *time.Timer
@@ -63,7 +63,7 @@ type watch struct {
 	nextLookForChanges time.Time     // when to check again whether the leases can see every message
 	interval           time.Duration // the pause between two polls, adapted to the traffic
 	lastResult         pollResult
-	news               bool // a poll has found something that may concern leases which rest
+	news               bool // a poll has found something that may concern skipped leases
 
 	createdAt    time.Time
 	lastStreamed atomic.Int64 // in ns after createdAt; see recordStreamed
@@ -78,7 +78,7 @@ type pollResult struct {
 	marksAsked int
 	anyTimed   bool      // a parked message has a due time; only sqlWithParked sets it
 	began      time.Time // before the statement was sent
-	// These are 0 unless the poll had the statement of prepareSleep. The SQL function idle_state explains them.
+	// These are 0 unless the poll had the statement of tendListener. The SQL function idle_state explains them.
 	wakeBudget, digest int64
 }
 
@@ -107,9 +107,9 @@ const (
 	marksPerPoll = 16
 	// marksPerSleepingPoll makes up for the longer pause, so that a revoked lease is noticed as soon.
 	marksPerSleepingPoll = 4 * marksPerPoll
-	// A lease rests if it has nothing to do. A poll that finds nothing new then skips it, for
-	// restPerLease times the number of such leases. So many idle leases cost no more than a few.
-	restPerLease, longestRest = 100 * time.Microsecond, 250 * time.Millisecond
+	// A poll that finds nothing new skips the leases that expect nothing, for skipPerLease times
+	// the number of such leases. So many idle leases cost no more than a few.
+	skipPerLease, longestSkip = 100 * time.Microsecond, 250 * time.Millisecond
 	// maxStreamSilence is how long the stream may be silent before a poll checks whether there
 	// is really nothing new.
 	maxStreamSilence = 4 * time.Millisecond
@@ -117,7 +117,7 @@ const (
 	// disk, and no poll sees it during that wait.
 	usualStreamDelay = 20 * time.Millisecond
 	// trustStreamAfter is for how long no poll must have been faster than the stream, before polls
-	// become rare; see pace.streamed.
+	// become rare; see pauses.streamed.
 	trustStreamAfter = 2 * time.Second
 
 	// Each answer repeats the names of the columns, so they are short.
@@ -136,14 +136,14 @@ var errWoken = errors.New("the poll was interrupted for other work")
 // can return text.
 var textResults = pgx.QueryResultFormats{pgx.TextFormatCode}
 
-func newWatch(db postgres.DB, schema postgres.Schema, shards int, pace *pace) *watch {
+func newWatch(db postgres.DB, schema postgres.Schema, shards int, pauses *pauses) *watch {
 	parts, reads := make([]string, shards), make([]chan struct{}, shards)
 	for shard := range parts {
 		parts[shard] = schema.LogSQL(shardSQL, shard)
 		reads[shard] = make(chan struct{}, readsAtOnce)
 	}
 	sql := strings.Join(parts, " UNION ALL ") + fmt.Sprintf(marksSQL, schema.Table("mark"))
-	return &watch{db: db, schema: schema, pace: pace, reads: reads, interval: pace.min, createdAt: time.Now(),
+	return &watch{db: db, schema: schema, pauses: pauses, reads: reads, interval: pauses.min, createdAt: time.Now(),
 		// New leases have just looked for both.
 		nextLookForParked: time.Now().Add(lookForParkedEvery), nextLookForChanges: time.Now().Add(lookForChangesEvery),
 		wakeLeader: make(chan struct{}, 1), inspections: newInspections(shards), serverInspection: newInspection(),
@@ -196,7 +196,7 @@ func (w *watch) untilNextPoll() time.Duration {
 	if quiet := w.streamSilentAt(); quiet.After(soonest) {
 		w.nextPoll = quiet
 	}
-	if latest := w.lastPollEnd.Add(w.pace.streamed()); w.lastPollEnd.Sub(w.lastUseful) > trustStreamAfter || w.nextPoll.After(latest) {
+	if latest := w.lastPollEnd.Add(w.pauses.streamed()); w.lastPollEnd.Sub(w.lastUseful) > trustStreamAfter || w.nextPoll.After(latest) {
 		w.nextPoll = latest
 	}
 	for _, l := range w.waiting {
@@ -242,12 +242,12 @@ func (w *watch) pollAndLook(ctx context.Context) error {
 	if look {
 		sql = w.sqlWithParked
 	}
-	moved, err := w.pollWithSleep(ctx, sql)
+	moved, err := w.pollAndListen(ctx, sql)
 	if err != nil {
 		return fmt.Errorf("poll the message tables: %w", err)
 	}
 	w.lastPollEnd = time.Now()
-	w.interval = w.pace.next(w.interval, moved)
+	w.interval = w.pauses.next(w.interval, moved)
 	if err := w.lookForChanges(ctx); err != nil || !look {
 		return err
 	}
@@ -304,7 +304,7 @@ func (w *watch) beginPoll() []any {
 	if w.args == nil || len(w.leases) > marksPerPoll {
 		var tokens, routes []string
 		marks := marksPerPoll
-		if w.sleep.armed {
+		if w.wake.commitNotifies {
 			marks = marksPerSleepingPoll
 		}
 		for at := range min(len(w.leases), marks) {
@@ -342,7 +342,7 @@ func (w *watch) lookForParked(ctx context.Context) error {
 		// Without the margin, all leases would look themselves whenever the watch is a little late.
 		if l.watchedUntil = w.nextLookForParked.Add(lookForParkedEvery / 4); due[i] {
 			l.watchedUntil, w.news = time.Time{}, true
-			w.pace.silence.Break() // so that the message is not late
+			w.pauses.silence.Break() // so that the message is not late
 		}
 		l.mu.Unlock()
 	}

@@ -93,7 +93,7 @@ func (w *watch) stopWaiting(l *lease) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if at := slices.Index(w.waiting, l); at >= 0 {
-		w.waiting, w.resting = slices.Delete(w.waiting, at, at+1), min(w.resting, at)
+		w.waiting, w.skipped = slices.Delete(w.waiting, at, at+1), min(w.skipped, at)
 	}
 	select {
 	case <-l.notices: // a notice that came at the last moment
@@ -124,12 +124,12 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 	defer w.mu.Unlock()
 	now := time.Now()
 	last := &w.lastResult
-	if err != nil || w.news || last.marksFound < last.marksAsked || now.After(w.restUntil) {
-		w.news, w.resting = false, 0
-		w.restUntil = now.Add(min(time.Duration(len(w.waiting))*restPerLease, longestRest))
+	if err != nil || w.news || last.marksFound < last.marksAsked || now.After(w.skipUntil) {
+		w.news, w.skipped = false, 0
+		w.skipUntil = now.Add(min(time.Duration(len(w.waiting))*skipPerLease, longestSkip))
 	}
-	kept := w.waiting[:w.resting]
-	for _, l := range w.waiting[w.resting:] {
+	kept := w.waiting[:w.skipped]
+	for _, l := range w.waiting[w.skipped:] {
 		n := notice{err: err}
 		if err == nil {
 			shard := l.reader.shard
@@ -138,9 +138,9 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 				w.lastUseful = now
 			}
 			if !l.concerned(n.result, l.pollsBefore < w.polls, now) {
-				if kept = append(kept, l); l.pollsBefore < w.polls && l.mayRest() {
-					kept[len(kept)-1], kept[w.resting] = kept[w.resting], l
-					w.resting++
+				if kept = append(kept, l); l.pollsBefore < w.polls && l.expectsNothing() {
+					kept[len(kept)-1], kept[w.skipped] = kept[w.skipped], l
+					w.skipped++
 				}
 				continue
 			}
@@ -159,8 +159,8 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 	return result, mine
 }
 
-// mayRest reports whether the waiting lease expects nothing but new messages.
-func (l *lease) mayRest() bool {
+// expectsNothing reports whether the waiting lease expects nothing but new messages.
+func (l *lease) expectsNothing() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.noneDueSoon && !l.readParkedNow && l.inFlight.Empty()

@@ -27,8 +27,8 @@ const (
 	checksPostponedBy = 50 * time.Millisecond
 )
 
-// pace adapts the pause between two polls to the traffic. It is safe for concurrent use.
-type pace struct {
+// pauses adapts the pause between two polls to the traffic. It is safe for concurrent use.
+type pauses struct {
 	min, max, idleInterval, idleAfter time.Duration // see Config
 	// grows means that the pause exceeds max in a silence, because Config has chosen no limit.
 	grows   bool
@@ -42,8 +42,8 @@ type pace struct {
 	checksFrom  atomic.Int64 // in ns after createdAt; see postponeChecks
 }
 
-func newPace(c Config) *pace {
-	p := &pace{min: c.MinInterval, max: c.MaxInterval, idleInterval: c.IdleInterval, idleAfter: c.IdleAfter}
+func newPauses(c Config) *pauses {
+	p := &pauses{min: c.MinInterval, max: c.MaxInterval, idleInterval: c.IdleInterval, idleAfter: c.IdleAfter}
 	p.createdAt, p.silence = time.Now(), backoff.NewSilence()
 	if c.IdleInterval > 0 {
 		p.headStart = rand.N(inspectEvery)
@@ -53,26 +53,26 @@ func newPace(c Config) *pace {
 
 // nextCheck returns the time of a regular check. It is the same for all leases of a shard, so they
 // share statements.
-func (p *pace) nextCheck(shard int, now time.Time, every time.Duration) time.Time {
+func (p *pauses) nextCheck(shard int, now time.Time, every time.Duration) time.Time {
 	earlier := p.headStart + time.Duration(shard)*checkSpacing%inspectionValidFor
 	return batching.Next(p.createdAt.Add(-earlier), now, every)
 }
 
 // postponeChecks lets the next messages go before the checks that have become due in a silence. They are then as
 // late as they can be under load, where they do not precede each read either.
-func (p *pace) postponeChecks() {
+func (p *pauses) postponeChecks() {
 	p.checksFrom.Store(int64(time.Since(p.createdAt) + checksPostponedBy))
 }
 
-func (p *pace) checksPostponed() bool {
+func (p *pauses) checksPostponed() bool {
 	return time.Since(p.createdAt) < time.Duration(p.checksFrom.Load())
 }
 
-// slowing reports whether the silence is long enough for the pause to grow, and the limit lets it.
-func (p *pace) slowing() bool { return p.silence.LongestPause() > backoff.BusyPollInterval }
+// growing reports whether the silence is long enough for the pause to grow, and the limit lets it.
+func (p *pauses) growing() bool { return p.silence.LongestPause() > backoff.BusyPollInterval }
 
 // renewalDelay returns how long a shard's renewals wait for those of other shards. The relay asks for all at once.
-func (p *pace) renewalDelay(shard int) time.Duration {
+func (p *pauses) renewalDelay(shard int) time.Duration {
 	if !p.silence.Quiet() {
 		return 0
 	}
@@ -80,18 +80,18 @@ func (p *pace) renewalDelay(shard int) time.Duration {
 }
 
 // noteMessages notes that there are messages.
-func (p *pace) noteMessages() {
+func (p *pauses) noteMessages() {
 	p.silence.Break()
 	p.hadMessages.Store(true)
 }
 
 // idle reports whether Config.IdleInterval applies.
-func (p *pace) idle() bool {
+func (p *pauses) idle() bool {
 	return p.idleInterval > 0 && (!p.hadMessages.Load() || p.silence.Length() >= p.idleAfter)
 }
 
 // longest returns how long the pause may be now.
-func (p *pace) longest() time.Duration {
+func (p *pauses) longest() time.Duration {
 	switch {
 	case p.idle():
 		return p.limit(p.idleInterval)
@@ -103,7 +103,7 @@ func (p *pace) longest() time.Duration {
 }
 
 // streamed returns the pause while the stream feeds all leases.
-func (p *pace) streamed() time.Duration {
+func (p *pauses) streamed() time.Duration {
 	if !p.grows {
 		return streamedInterval
 	}
@@ -111,12 +111,12 @@ func (p *pace) streamed() time.Duration {
 }
 
 // limit applies relay.Config.MaxPollInterval, if it is set.
-func (p *pace) limit(pause time.Duration) time.Duration {
+func (p *pauses) limit(pause time.Duration) time.Duration {
 	return min(pause, cmp.Or(p.silence.Limit(), pause))
 }
 
 // next returns the pause after a poll. last is the pause before it.
-func (p *pace) next(last time.Duration, moved bool) time.Duration {
+func (p *pauses) next(last time.Duration, moved bool) time.Duration {
 	if moved {
 		p.noteMessages()
 		return max(p.min, min(last, p.longest())/intervalDivisor)

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-func TestPace(t *testing.T) {
+func TestPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ms = time.Millisecond
 		c := Config{MinInterval: 2 * ms, MaxInterval: 24 * ms, IdleAfter: time.Minute}
-		never := newPace(c)
+		never := newPauses(c)
 		c.IdleInterval = time.Second
-		p := newPace(c)
+		p := newPauses(c)
 		check := func(when string, got, want time.Duration) {
 			if got != want {
 				t.Errorf("%s: the pause is %v, want %v", when, got, want)
