@@ -71,6 +71,11 @@ func startRelay(t *testing.T, route relay.Route) (writer, advancer) {
 
 func startWorker(t *testing.T, route relay.Route) (writer, advancer) {
 	db := openSQLite(t)
+	for _, table := range []string{"postrider_log_0", "postrider_timer"} { // SQLite's clock is the real one, and ours stands still
+		_, err := db.ExecContext(t.Context(), fmt.Sprintf(`CREATE TRIGGER %[1]s_fake_time AFTER INSERT ON %[1]s
+			BEGIN UPDATE %[1]s SET created_at = %[2]d; END`, table, time.Now().UnixMicro()))
+		check(t, err)
+	}
 	w := outboxtest.NewWorker(t, db, route)
 	return writerTo(t, sqlitestore.SQL{}, sqlitestore.Inbox{DB: db}), func(d time.Duration) (failed []string) {
 		w.Advance(d)

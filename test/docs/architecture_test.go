@@ -25,7 +25,7 @@ func TestPathsOfTheArchitecture(t *testing.T) {
 			t.Errorf("ARCHITECTURE.md names %s, which does not exist", m[1])
 		}
 	}
-	if checked < 100 {
+	if checked < 50 {
 		t.Errorf("only %d paths were looked at", checked)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"go/doc/comment"
 	"go/parser"
 	"go/token"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -22,7 +21,7 @@ func TestReferenceShowsTheUse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	packages = slices.DeleteFunc(packages, func(p Package) bool { return !forUsers.MatchString(p.Path) || path.Base(p.Path) == "internal" })
+	packages = slices.DeleteFunc(packages, func(p Package) bool { return !forUsers.MatchString(p.Path) })
 	if len(packages) < 20 {
 		t.Fatalf("only %d packages were found", len(packages))
 	}

@@ -3,6 +3,7 @@
 package archtest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,20 +29,33 @@ const (
 )
 
 var (
-	corePackages = []string{"outbox", "relay", "inbox", "admin", "source", "clients/go"}
+	corePackages = []string{"outbox", "relay", "inbox", "clients/go"}
 	coreModules  = []string{"github.com/google/uuid", "github.com/hashicorp/cronexpr", "golang.org/x"}
 
 	// Each subfolder of these is an adapter of its own.
-	adapterFamilies = []string{"store", "source", "broker", "inbox"}
+	adapterFamilies = []string{"store", "broker", "inbox"}
 
 	wiringFolders = []string{"", "pgrelay", "outboxtest", "program", "cmd", "examples", "bench", "test"}
-	testHelpers   = []string{"conformance", "outboxtest", "internal/testkit", "test"}
+	testHelpers   = []string{"outboxtest", "internal/testkit", "test"}
 
 	// Only these and the test helpers may start server processes.
 	serverUsers = []string{servers, "program/internal/prove", "examples", "bench"}
 )
 
 const servers = "internal/servers"
+
+// neverLinks keeps the subjects apart. The packages in a folder never link the packages that it lists.
+var neverLinks = map[string][]string{
+	"store":              {"relay"},
+	"internal/storage":   {"relay", "internal/postgres"},
+	"internal/postgres":  {"relay", "store/pgstore"},
+	"internal/admin":     {"relay", "internal/postgres"},
+	"internal/connect":   {"relay", "internal/admin", "internal/storage"},
+	"internal/transport": {"relay", "internal/admin", "internal/storage"},
+	"internal/text":      {"relay", "internal/admin", "internal/storage"},
+	"store/mysqlstore":   {"internal/postgres"},
+	"store/sqlitestore":  {"internal/postgres"},
+}
 
 // layerOf returns the layer of one of our packages. A new public folder is an adapter.
 func layerOf(path string) layer {
@@ -80,7 +94,7 @@ func Check(packages []Package) []string {
 			}
 		}
 		for imported, importer := range linkedBy(p.Path, imports) {
-			if why := whyNotInLayer(p.Path, imported); why != "" {
+			if why := cmp.Or(whyNotInLayer(p.Path, imported), whyNotInFolder(p.Path, imported)); why != "" {
 				wrong = append(wrong, fmt.Sprintf("%s links %s, which %s imports: %s", name, imported, importer, why))
 			}
 		}
@@ -131,10 +145,19 @@ func whyNotInLayer(from, imported string) string {
 		return "the core knows no adapter"
 	case adapterOf(from) == adapterOf(path):
 		return ""
-	case within(from, "source") && path == "store/pgstore": // the sources read its tables
-		return ""
 	}
 	return "adapters are independent of each other"
+}
+
+// whyNotInFolder returns the rule of neverLinks that forbids a package to link another, or "".
+func whyNotInFolder(from, imported string) string {
+	path, ours := below(imported)
+	for folder, forbidden := range neverLinks {
+		if ours && within(from, folder) && slices.Contains(forbidden, path) {
+			return "nothing in " + folder + " may know it"
+		}
+	}
+	return ""
 }
 
 // whyNotInProduct returns the rule that keeps an import out of the product, or "".

@@ -17,11 +17,11 @@ import (
 
 // knowBrokers are the folders that may import a broker or its client, or name its scheme.
 var knowBrokers = []string{
-	"internal/transport/scheme",           // the table of destinations
-	"program/internal/publishers",         // the table of openers
-	"program/internal/prove/target",       // the openers' column Target
-	"cloudevents",                         // CloudEvents' bindings
-	"broker", "internal/transport/awsmsg", // their own folders
+	"internal/transport/scheme",                                     // the table of destinations
+	"program/internal/publishers",                                   // the table of openers
+	"program/internal/prove/target",                                 // the openers' column Target
+	"cloudevents",                                                   // CloudEvents' bindings
+	"broker", "internal/transport/awsmsg", "internal/transport/msk", // their own folders
 	"inbox/redisinbox", "program/internal/inboxes", // Redis as a database
 }
 

@@ -44,7 +44,7 @@ func (l language) command(t *testing.T, release string) (args, env []string) {
 	t.Helper()
 	clients := absolute("../../../clients")
 	if release != thisCheckout {
-		clients = programs.ReleasedClients(t, release)
+		clients = filepath.Join(programs.ReleasedSource(t, release), "clients")
 	}
 	switch l {
 	case golang:

@@ -35,14 +35,14 @@ func Released(t testing.TB, commit string) string {
 	return filepath.Join(fromHistory(t, "released-", commit, buildScript), "postrider")
 }
 
-// extractScript writes the folder clients of the commit $1 into the folder $2.
+// extractScript writes the files of the commit $1 into the folder $2.
 const extractScript = `set -o pipefail; mkdir -p "$2" &&
-	git -C "$(git rev-parse --show-toplevel)" archive "$1" clients | tar -x -C "$2"`
+	git -C "$(git rev-parse --show-toplevel)" archive "$1" | tar -x -C "$2"`
 
-// ReleasedClients returns the path of a release's folder clients. It skips the test as Released does.
-func ReleasedClients(t testing.TB, commit string) string {
+// ReleasedSource returns the path of a release's files. It skips the test as Released does.
+func ReleasedSource(t testing.TB, commit string) string {
 	t.Helper()
-	return filepath.Join(fromHistory(t, "released-clients-", commit, extractScript), "clients")
+	return fromHistory(t, "released-source-", commit, extractScript)
 }
 
 // fromHistory returns a folder of the cache, which a script has filled from a commit.
