@@ -127,15 +127,31 @@ func declares(t *testing.T, folder, name string) bool {
 		if err != nil {
 			t.Fatal(err)
 		}
-		file.Decls = slices.DeleteFunc(file.Decls, func(d ast.Decl) bool {
-			f, ok := d.(*ast.FuncDecl)
-			return ok && f.Recv != nil
-		})
-		if ast.FileExports(file) && ast.FilterFile(file, func(n string) bool { return n == name }) {
-			return true
+		for _, declaration := range file.Decls {
+			if slices.ContainsFunc(namesOf(declaration), func(n *ast.Ident) bool { return n.Name == name }) {
+				return true
+			}
 		}
 	}
 	return false
+}
+
+// namesOf returns the names that a declaration adds to its package.
+func namesOf(declaration ast.Decl) (names []*ast.Ident) {
+	if f, ok := declaration.(*ast.FuncDecl); ok && f.Recv == nil {
+		return []*ast.Ident{f.Name}
+	}
+	if group, ok := declaration.(*ast.GenDecl); ok {
+		for _, spec := range group.Specs {
+			switch spec := spec.(type) {
+			case *ast.TypeSpec:
+				names = append(names, spec.Name)
+			case *ast.ValueSpec:
+				names = append(names, spec.Names...)
+			}
+		}
+	}
+	return names
 }
 
 // readAll returns the text of all files that match a pattern.
