@@ -67,7 +67,8 @@ func (c *Cursor) HandBack(ctx context.Context, outcomes []storage.Outcome, also 
 	return nil
 }
 
-// lockProgress locks the cursor's row, and returns the saved progress. The error is storage.ErrFenced if that must not change.
+// lockProgress locks the cursor's row, and returns the saved progress. The error is storage.ErrFenced
+// if that must not change.
 func (c *Cursor) lockProgress(ctx context.Context, tx pgx.Tx) (saved coverage.Progress, err error) {
 	s, route, shard := c.schema, c.claim.Route, c.claim.Shard
 	err = tx.QueryRow(ctx, s.SQL(lockLastGrantedSQL), route, shard, c.token, c.claim.Owner).Scan()

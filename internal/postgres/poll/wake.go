@@ -71,8 +71,8 @@ func (w *watch) pollAndListen(ctx context.Context, sql string) (moved bool, err 
 	return moved, err
 }
 
-// tendListener starts, tests and stops the listener. It returns what the poll has to ask in addition, which is nothing unless the
-// watch listens in a silence.
+// tendListener starts, tests and stops the listener. It returns what the poll has to ask in addition,
+// which is nothing unless the watch listens in a silence.
 func (w *watch) tendListener(now time.Time) (sql string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
