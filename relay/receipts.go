@@ -46,7 +46,7 @@ func (r *route) receiptsOf(outcomes []storage.Outcome) (receipts []storage.Recei
 		if _, known := labels[name]; !known {
 			labels[name] = describeName(cmp.Or(name, r.To))
 		}
-		receipts = append(receipts, storage.Receipt{o.Delivery.Seq, o.Delivery.Message.ID, labels[name], o.BrokerID})
+		receipts = append(receipts, storage.Receipt{Seq: o.Delivery.Seq, ID: o.Delivery.Message.ID, Destination: labels[name], BrokerID: o.BrokerID})
 	}
 	return receipts
 }

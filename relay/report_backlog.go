@@ -98,6 +98,8 @@ func largest(counts map[string]int) (top []storage.BacklogEntry) {
 			top = append(top, storage.BacklogEntry{Name: strings.ReplaceAll(name, "\x00", "\uFFFD"), Messages: int64(n)}) // jsonb has no NUL
 		}
 	}
-	slices.SortFunc(top, func(a, b storage.BacklogEntry) int { return cmp.Or(cmp.Compare(b.Messages, a.Messages), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(top, func(a, b storage.BacklogEntry) int {
+		return cmp.Or(cmp.Compare(b.Messages, a.Messages), cmp.Compare(a.Name, b.Name))
+	})
 	return top[:min(len(top), maxBacklogEntries)]
 }

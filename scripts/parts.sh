@@ -28,7 +28,7 @@ part_of() {
 	test/clients/* | test/compat* | test/docs | clients/*) echo clients ;;
 	internal/testkit/archtest | internal/testkit/mem*) echo core ;;
 	scripts | internal/testkit/* | internal/servers/*) echo clients ;;
-	program* | telemetry | tracing | test/* | examples/* | bench*) echo program ;;
+	program* | telemetry | internal/metrics | tracing | test/* | examples/* | bench*) echo program ;;
 	*) echo core ;;
 	esac
 }

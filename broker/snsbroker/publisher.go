@@ -27,11 +27,6 @@ const (
 	// https://docs.aws.amazon.com/sns/latest/dg/large-message-payloads.html
 	DefaultMaxBytes = 256 << 10
 	MaxMessageBytes = 1 << 20
-
-	// maxBatch is the maximum number of messages in one request. maxAttributes is the maximum
-	// number of attributes that a message may have to reach a queue with raw message delivery.
-	maxBatch      = awsmsg.MaxBatch
-	maxAttributes = awsmsg.MaxAttributes
 )
 
 // Encoding selects how a payload is encoded in the SNS message.

@@ -9,7 +9,7 @@ import (
 var (
 	open, migrated, poolAt       = pgrig.Empty, pgrig.Migrated, pgrig.At
 	exec, setDatabase, asNewRole = pgrig.Exec, pgrig.SetDatabase, pgrig.AsNewRole
-	placement, wantPlaced        = pgrig.Placement, pgrig.WantPlaced
+	wantPlaced                   = pgrig.WantPlaced
 )
 
 // mustAnswer returns a function that ends the test if there is an error instead of an answer.

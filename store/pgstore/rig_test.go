@@ -10,7 +10,7 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-var open, migrated, poolAt, exec = pgrig.Empty, pgrig.Migrated, pgrig.At, pgrig.Exec
+var open, migrated, exec = pgrig.Empty, pgrig.Migrated, pgrig.Exec
 
 // mustAnswer returns a function that ends the test if there is an error instead of an answer.
 func mustAnswer[T any](t testing.TB) func(T, error) T {

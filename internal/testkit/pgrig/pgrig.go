@@ -97,8 +97,8 @@ func AsNewRole(t *testing.T, pool *pgxpool.Pool, kind, grants string) *pgxpool.P
 	return as
 }
 
-// Placement returns how many messages there are, and how many of them are in another shard than their key.
-func Placement(t *testing.T, db postgres.DB, schema postgres.Schema, shards int) (all, misplaced int) {
+// placement returns how many messages there are, and how many of them are in another shard than their key.
+func placement(t *testing.T, db postgres.DB, schema postgres.Schema, shards int) (all, misplaced int) {
 	t.Helper()
 	for shard := range shards {
 		rows, _ := db.Query(t.Context(), `SELECT key::text FROM `+schema.Log(shard), pgx.QueryExecModeExec)
@@ -119,7 +119,7 @@ func Placement(t *testing.T, db postgres.DB, schema postgres.Schema, shards int)
 // WantPlaced checks the number of messages, and that each is in the shard of its key.
 func WantPlaced(t *testing.T, db postgres.DB, schema postgres.Schema, shards, messages int) {
 	t.Helper()
-	if all, misplaced := Placement(t, db, schema, shards); all != messages || misplaced > 0 {
+	if all, misplaced := placement(t, db, schema, shards); all != messages || misplaced > 0 {
 		t.Errorf("%d messages, of which %d are in the wrong shard; want %d", all, misplaced, messages)
 	}
 }

@@ -99,7 +99,7 @@ type Report struct {
 	At       time.Time `json:"at"`
 	Errors   int       `json:"errors"`
 	Warnings int       `json:"warnings"`
-	Results []Result  `json:"lines"`
+	Results  []Result  `json:"lines"`
 }
 
 // Examine runs all checks.
