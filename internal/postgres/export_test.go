@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 	"io/fs"
-
-	"github.com/postrider/postrider/internal/postgres/reshard"
 )
 
 // Migrations are the ones of this version.
@@ -32,11 +30,11 @@ func StatusWith(ctx context.Context, files fs.FS, db DB, schema Schema) (Status,
 }
 
 // PrepareSplit runs only the transactions that come before the main one of a reshard.
-func PrepareSplit(ctx context.Context, db DB, o reshard.Options) error {
-	return (&split{Admin: NewAdmin(db, ""), Options: o}).prepare(ctx)
+func PrepareSplit(ctx context.Context, db DB, o ReshardOptions) error {
+	return (&split{Admin: NewAdmin(db, ""), ReshardOptions: o}).prepare(ctx)
 }
 
 // UndoSplit cleans up as a failed reshard does.
-func UndoSplit(ctx context.Context, db DB, o reshard.Options) {
-	(&split{Admin: NewAdmin(db, ""), Options: o}).undoPreparation(ctx)
+func UndoSplit(ctx context.Context, db DB, o ReshardOptions) {
+	(&split{Admin: NewAdmin(db, ""), ReshardOptions: o}).undoPreparation(ctx)
 }

@@ -9,12 +9,11 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/storefindings"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 )
 
 // findSplitOrLockers does not blame a running split for its locks.
 func findSplitOrLockers(ctx context.Context, tx pgx.Tx, schema Schema, o admin.StatusOptions, s *admin.Status) error {
-	if !reshard.Running(ctx, tx, schema.Name()) {
+	if !ReshardRunning(ctx, tx, schema.Name()) {
 		return findLockers(ctx, tx, schema, o, s)
 	}
 	s.Found = append(s.Found, storefindings.Resharding())

@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/postgres/pgtx"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 )
 
 // DefaultShards is the number of shards of a new store.
@@ -281,7 +280,7 @@ func (o Options) presentShards(ctx context.Context, tx pgx.Tx, has int) (int, er
 	if mismatch == nil {
 		return shards, nil
 	}
-	counts, err := reshard.Counts(ctx, tx, o.Schema.Name())
+	counts, err := shardCounts(ctx, tx, o.Schema.Name())
 	if !slices.Contains(counts, o.Shards) {
 		return 0, cmp.Or(err, mismatch)
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
@@ -31,7 +30,7 @@ const (
 	// actAsOwnerSQL leaves the role as it is if that has the owner's privileges, because it may also own publications.
 	actAsOwnerSQL = becomeOwnerSQL + ` AND NOT pg_has_role(owner, 'USAGE')`
 
-	splitLockSQL = `SELECT pg_advisory_xact_lock(` + reshard.LockKeySQL + `)`
+	splitLockSQL = `SELECT pg_advisory_xact_lock(` + ReshardLockKeySQL + `)`
 
 	// lockStateSQL keeps relays and operators out, but neither producers nor readers.
 	lockStateSQL = `LOCK TABLE {s}.cursor, {s}.gap, {s}.parked, {s}.retention IN EXCLUSIVE MODE`
@@ -61,7 +60,7 @@ type Resharder struct{ *Admin }
 // split is one run of the command.
 type split struct {
 	*Admin
-	reshard.Options
+	ReshardOptions
 	from     int
 	tx       pgx.Tx  // the present transaction
 	done     []int64 // by parent: no message up to this number is left to move
@@ -71,13 +70,13 @@ type split struct {
 
 // Counts returns each number of shards that the outbox has had.
 func (r Resharder) Counts(ctx context.Context) ([]int, error) {
-	return reshard.Counts(ctx, r.db, r.schema.Name())
+	return shardCounts(ctx, r.db, r.schema.Name())
 }
 
 // Plan describes the change, and changes nothing. Running relays are not an error here.
-func (r Resharder) Plan(ctx context.Context, o reshard.Options) (plan reshard.Plan, err error) {
-	s := &split{Admin: r.Admin, Options: o}
-	if reshard.Running(ctx, r.db, r.schema.Name()) {
+func (r Resharder) Plan(ctx context.Context, o ReshardOptions) (plan ReshardPlan, err error) {
+	s := &split{Admin: r.Admin, ReshardOptions: o}
+	if ReshardRunning(ctx, r.db, r.schema.Name()) {
 		return plan, errOtherSplit
 	}
 	err = s.transaction(ctx, pgtx.Read, func() error {
@@ -89,15 +88,15 @@ func (r Resharder) Plan(ctx context.Context, o reshard.Options) (plan reshard.Pl
 	return plan, err
 }
 
-var errOtherSplit = &reshard.Refusal{Why: "another postrider reshard is running", Next: phrase.Say("wait until it has finished")}
+var errOtherSplit = &ReshardRefusal{Why: "another postrider reshard is running", Next: phrase.Say("wait until it has finished")}
 
-// Run makes the change. After an error the outbox has its old shards, unless the error wraps reshard.ErrInDoubt.
-func (r Resharder) Run(ctx context.Context, o reshard.Options) (reshard.Result, error) {
-	s := &split{Admin: r.Admin, Options: o}
+// Run makes the change. After an error the outbox has its old shards, unless the error wraps ErrInDoubt.
+func (r Resharder) Run(ctx context.Context, o ReshardOptions) (ReshardResult, error) {
+	s := &split{Admin: r.Admin, ReshardOptions: o}
 	if err := s.transaction(ctx, pgtx.Read, func() error { return s.requireReady(ctx) }); err != nil {
-		return reshard.Result{}, err
+		return ReshardResult{}, err
 	}
-	entry := admin.Entry{By: o.By, Action: reshard.Action, Note: fmt.Sprintf("from %d to %d shards", s.from, o.Shards)}
+	entry := admin.Entry{By: o.By, Action: ReshardAction, Note: fmt.Sprintf("from %d to %d shards", s.from, o.Shards)}
 	if o.Note != "" {
 		entry.Note += ": " + o.Note
 	}
@@ -107,9 +106,9 @@ func (r Resharder) Run(ctx context.Context, o reshard.Options) (reshard.Result, 
 	}
 	if err != nil {
 		s.undoPreparation(ctx)
-		return reshard.Result{}, err
+		return ReshardResult{}, err
 	}
-	return reshard.Result{Moved: s.moved, AuditID: entry.ID}, nil
+	return ReshardResult{Moved: s.moved, AuditID: entry.ID}, nil
 }
 
 // transaction runs work in a new s.tx, with the privileges of the tables' owner.
@@ -160,7 +159,7 @@ func (s *split) commit(ctx context.Context, entry *admin.Entry) error {
 		return err
 	})
 	if err != nil && committing && !pgtx.Refused(err) {
-		return fmt.Errorf("%w: %w", reshard.ErrInDoubt, err)
+		return fmt.Errorf("%w: %w", ErrInDoubt, err)
 	}
 	return err
 }
@@ -267,7 +266,7 @@ func (s *split) retry(ctx context.Context, attempt func() error) error {
 			return err
 		}
 		if time.Until(deadline) < pause {
-			return &reshard.Refusal{
+			return &ReshardRefusal{
 				Why:  fmt.Sprintf("%s: %s", ErrLocked, wait.HeldBy()),
 				Next: phrase.Say("let them finish, and run the command again. If transactions always take long after they enqueue, raise --max-pause"),
 			}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/adopted"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
@@ -64,17 +63,17 @@ const (
 // forwardCalls are the functions that the trigger calls.
 var forwardCalls = []string{"shard_of(text)", enqueueSignature}
 
-// check returns a *reshard.Refusal if the split is impossible, even after the relays have stopped. It sets s.from.
-func (s *split) check(ctx context.Context) (plan reshard.Plan, err error) {
+// check returns a *ReshardRefusal if the split is impossible, even after the relays have stopped. It sets s.from.
+func (s *split) check(ctx context.Context) (plan ReshardPlan, err error) {
 	status, err := CheckSchema(ctx, s.tx, s.schema)
 	if err != nil {
 		return plan, err
 	}
 	if s.from != 0 && s.from != status.Shards {
-		return plan, &reshard.Refusal{Why: fmt.Sprintf("another postrider reshard has just changed the number of shards to %d", status.Shards)}
+		return plan, &ReshardRefusal{Why: fmt.Sprintf("another postrider reshard has just changed the number of shards to %d", status.Shards)}
 	}
 	s.from = status.Shards
-	plan = reshard.Plan{From: s.from, To: s.Shards, MustStop: []string{}}
+	plan = ReshardPlan{From: s.from, To: s.Shards, MustStop: []string{}}
 	if s.Shards == s.from {
 		return plan, nil
 	}
@@ -94,9 +93,9 @@ func (s *split) requireReady(ctx context.Context) error {
 	case err != nil:
 		return err
 	case plan.From == plan.To:
-		return &reshard.Refusal{Why: "the outbox already has " + phrase.Count(plan.To, "shard")}
+		return &ReshardRefusal{Why: "the outbox already has " + phrase.Count(plan.To, "shard")}
 	case len(plan.MustStop) > 0:
-		return reshard.StillRunning(plan.MustStop)
+		return StillRunning(plan.MustStop)
 	}
 	return nil
 }
@@ -114,7 +113,7 @@ func (s *split) checkCount(context.Context) error {
 		next = "no such number is left. For more throughput, raise concurrency"
 	}
 	why := fmt.Sprintf("--shards %d: the outbox has %s, and the new number must be a larger multiple of that, up to %d", s.Shards, phrase.Count(s.from, "shard"), MaxShards)
-	return &reshard.Refusal{Why: why, Next: phrase.Say(next), Usage: true}
+	return &ReshardRefusal{Why: why, Next: phrase.Say(next), Usage: true}
 }
 
 // checkVersion requires exactly this program's migrations, because the split renders their functions again.
@@ -124,7 +123,7 @@ func (s *split) checkVersion(ctx context.Context) error {
 	case err != nil:
 		return err
 	case status.Version > status.Known:
-		return &reshard.Refusal{Why: "a later version of Postrider has migrated the tables", Next: phrase.Say("run the command with that version")}
+		return &ReshardRefusal{Why: "a later version of Postrider has migrated the tables", Next: phrase.Say("run the command with that version")}
 	}
 	return nil
 }
@@ -132,7 +131,7 @@ func (s *split) checkVersion(ctx context.Context) error {
 func (s *split) checkLeftovers(ctx context.Context) error {
 	l, err := readLeftovers(ctx, s.tx, s.schema)
 	if l.exist() {
-		return &reshard.Refusal{Why: "a restore has left shards of an earlier reshard behind", Next: phrase.Run("status", "shows the repair")}
+		return &ReshardRefusal{Why: "a restore has left shards of an earlier reshard behind", Next: phrase.Run("status", "shows the repair")}
 	}
 	return err
 }
@@ -164,12 +163,12 @@ func (s *split) checkObjects(ctx context.Context) error {
 			return err
 		}
 		if len(found) > 0 {
-			return &reshard.Refusal{Why: c.why + " " + phrase.List(found), Next: phrase.Say(c.next)}
+			return &ReshardRefusal{Why: c.why + " " + phrase.List(found), Next: phrase.Say(c.next)}
 		}
 	}
 	grants, err := s.texts(ctx, missingGrantsSQL, schema, parents, forwardCalls)
 	if len(grants) > 0 {
-		return &reshard.Refusal{Why: "the owner of the message tables lacks privileges", Next: phrase.SQL(strings.Join(grants, "; "))}
+		return &ReshardRefusal{Why: "the owner of the message tables lacks privileges", Next: phrase.SQL(strings.Join(grants, "; "))}
 	}
 	return err
 }
@@ -192,7 +191,7 @@ func (s *split) checkFunctions(ctx context.Context) error {
 		names = append(names, f.name)
 	}
 	slices.Sort(names)
-	return &reshard.Refusal{
+	return &ReshardRefusal{
 		Why:  "functions that depend on the number of shards were edited: " + phrase.List(names),
 		Next: phrase.Run("migrate up --restore-functions", "discards the edits. You can make them again after the reshard"),
 	}
@@ -208,14 +207,14 @@ func (s *split) checkNumbers(ctx context.Context) error {
 	if err := findDamage(ctx, s.tx, s.schema, admin.StatusOptions{}, &r.status); err != nil || len(r.status.Log) == 0 {
 		return err
 	}
-	return &reshard.Refusal{Why: r.status.Log[0].Text, Next: phrase.Run("status", "shows the repair")}
+	return &ReshardRefusal{Why: r.status.Log[0].Text, Next: phrase.Run("status", "shows the repair")}
 }
 
 func (s *split) checkAdoptions(ctx context.Context) error {
 	tables, err := adopted.All(ctx, s.tx, s.schema.Name())
 	for _, t := range tables {
 		if t.Stage != adopted.Switched {
-			return &reshard.Refusal{Why: "the adoption for route " + phrase.Name(t.Route) + " is not finished", Next: phrase.Say("finish or undo it with postrider adopt first")}
+			return &ReshardRefusal{Why: "the adoption for route " + phrase.Name(t.Route) + " is not finished", Next: phrase.Say("finish or undo it with postrider adopt first")}
 		}
 	}
 	return err
@@ -227,14 +226,14 @@ func (s *split) checkSlots(ctx context.Context) error {
 	if err != nil || len(slots) == 0 || s.IgnoreSlots {
 		return err
 	}
-	return &reshard.Refusal{
+	return &ReshardRefusal{
 		Why:  "a publication has the outbox's tables, and a subscriber would not get the new shards. Replication slots: " + phrase.List(slots),
 		Next: phrase.Say("finish the move to the other server first. If no slot copies the outbox, add --ignore-slots"),
 	}
 }
 
 // estimate counts what the split has to examine.
-func (s *split) estimate(ctx context.Context, plan *reshard.Plan) (err error) {
+func (s *split) estimate(ctx context.Context, plan *ReshardPlan) (err error) {
 	const sizeSQL = `SELECT count(*), pg_total_relation_size($1::text::regclass) FROM `
 	var bytes int64
 	if err := s.tx.QueryRow(ctx, sizeSQL+s.schema.Table("parked"), s.schema.Table("parked")).Scan(&plan.Parked, &bytes); err != nil {

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"regexp"
 	"strings"
-
-	"github.com/postrider/postrider/internal/postgres/reshard"
 )
 
 // This file creates and replaces the objects that depend on the number of shards.
@@ -73,7 +71,7 @@ func (s *split) recordCount(ctx context.Context) error {
 	if err := s.execResults(ctx, dropPinSQL, s.schema.Quoted()); err != nil {
 		return err
 	}
-	record := reshard.LaterType(s.Shards)
+	record := LaterCountType(s.Shards)
 	if err := s.exec(ctx, s.parentSQL(strings.ReplaceAll(recordCountSQL, "{type}", record), 0)); err != nil {
 		return err
 	}

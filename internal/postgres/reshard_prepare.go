@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
@@ -83,8 +82,8 @@ func forwarding(ctx context.Context, db rowQuerier, schema Schema) (shards []int
 
 // formerParents returns how many shards need the trigger: those that existed before the last split.
 func formerParents(ctx context.Context, db rowQuerier, schema Schema, shards int) (int, error) {
-	counts, err := reshard.Counts(ctx, db, schema.Name())
-	counts = reshard.UpTo(counts, shards)
+	counts, err := shardCounts(ctx, db, schema.Name())
+	counts = CountsUpTo(counts, shards)
 	if len(counts) < 2 {
 		return 0, err
 	}
@@ -140,7 +139,7 @@ func (s *split) alterParent(ctx context.Context, statement string, parent int) f
 	}
 }
 
-var errUnprepared = &reshard.Refusal{
+var errUnprepared = &ReshardRefusal{
 	Why:  "the preparations were changed meanwhile, probably by another postrider reshard",
 	Next: phrase.Say("run the command again"),
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -118,7 +117,7 @@ func TestEnqueueWorksInATransactionThatBeganBeforeAReshardCommitted(t *testing.T
 			}
 		}
 	}
-	mustAnswer[reshard.Result](t)(postgres.NewAdmin(pool, "").Resharder().Run(t.Context(), o))
+	mustAnswer[postgres.ReshardResult](t)(postgres.NewAdmin(pool, "").Resharder().Run(t.Context(), o))
 	exec(t, conn, `EXECUTE write(true); COMMIT`)
 	wantPlaced(t, pool, "", 12, 1)
 }
@@ -149,7 +148,7 @@ func TestReshardSucceedsBesideTransactionsThatSpanAllShards(t *testing.T) {
 	group.Wait()
 	wantError(t, errors.Join(append(errs, err)...), "")
 	wantPlaced(t, pool, "", 8, 12*int(commits.Load()))
-	if reshard.Running(t.Context(), pool, "postrider") {
+	if postgres.ReshardRunning(t.Context(), pool, "postrider") {
 		t.Error("the reshard still counts as running")
 	}
 }

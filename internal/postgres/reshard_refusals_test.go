@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
@@ -52,7 +51,7 @@ func TestReshardRefusesAndChangesNothing(t *testing.T) {
 	}
 }
 
-func wantRefusal(t *testing.T, owner, caller *pgxpool.Pool, o reshard.Options, want string) {
+func wantRefusal(t *testing.T, owner, caller *pgxpool.Pool, o postgres.ReshardOptions, want string) {
 	t.Helper()
 	const objectsSQL = `SELECT concat((SELECT count(*) FROM pg_trigger), ' ', (SELECT sum(hashtext(prosrc)) FROM pg_proc), ' ', (SELECT count(*) FROM postrider.audit))`
 	before := shape(t, owner) + textOf(t, owner, objectsSQL)
@@ -88,7 +87,7 @@ func TestReshardRefusesBesideASlotThatMayCopyTheOutbox(t *testing.T) {
 	o := splitOptions(16)
 	wantRefusal(t, pool, pool, o, "slots: move")
 	o.IgnoreSlots = true
-	mustAnswer[reshard.Result](t)(postgres.NewAdmin(pool, "").Resharder().Run(t.Context(), o))
+	mustAnswer[postgres.ReshardResult](t)(postgres.NewAdmin(pool, "").Resharder().Run(t.Context(), o))
 }
 
 func TestReshardNamesTheTransactionInItsWay(t *testing.T) {
@@ -107,7 +106,7 @@ type beforeSecondLock struct {
 }
 
 func (b beforeSecondLock) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
-	if strings.Contains(q.SQL, "pg_advisory_xact_lock("+reshard.LockKeySQL) {
+	if strings.Contains(q.SQL, "pg_advisory_xact_lock("+postgres.ReshardLockKeySQL) {
 		if *b.locks++; *b.locks == 2 {
 			b.run()
 		}

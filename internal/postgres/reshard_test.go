@@ -9,17 +9,16 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage"
 )
 
-func splitOptions(shards int) reshard.Options {
-	return reshard.Options{Shards: shards, MaxPause: time.Minute, Timeout: 5 * time.Minute, By: "anna", Progress: func(int64) {}, Waiting: func(string) {}}
+func splitOptions(shards int) postgres.ReshardOptions {
+	return postgres.ReshardOptions{Shards: shards, MaxPause: time.Minute, Timeout: 5 * time.Minute, By: "anna", Progress: func(int64) {}, Waiting: func(string) {}}
 }
 
 func splitTo(t *testing.T, db postgres.DB, schema postgres.Schema, shards int) {
 	t.Helper()
-	mustAnswer[reshard.Result](t)(postgres.NewAdmin(db, schema).Resharder().Run(t.Context(), splitOptions(shards)))
+	mustAnswer[postgres.ReshardResult](t)(postgres.NewAdmin(db, schema).Resharder().Run(t.Context(), splitOptions(shards)))
 }
 
 func enqueueKeys(t *testing.T, db postgres.DB, schema postgres.Schema, count int) {

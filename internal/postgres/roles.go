@@ -10,8 +10,6 @@ import (
 	"text/template"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/postrider/postrider/internal/postgres/reshard"
 )
 
 //go:embed roles.sql
@@ -113,7 +111,7 @@ func RolesScript(opts Options, roles Roles) (string, error) {
 	}
 	return fillTemplate(t, map[string]any{
 		"Begin": opts.begin(), "End": opts.end(), "Schema": opts.Schema.Quoted(), "SchemaLiteral": quoteLiteral(opts.Schema.Quoted()),
-		"KeyType": quoteLiteral(opts.Schema.Quoted() + "." + reshard.FirstType(shards)), "LaterCounts": laterCountsSQL, "IsAdded": isAddedSQL,
+		"KeyType": quoteLiteral(opts.Schema.Quoted() + "." + FirstCountType(shards)), "LaterCounts": laterCountsSQL, "IsAdded": isAddedSQL,
 		"Logs": logs, "LogList": strings.Join(logs, ", "), "SequenceList": strings.Join(sequences, ", "),
 		"Relations": "'" + strings.Join(relations, "', '") + "'", "Functions": "'" + strings.Join(signatures, "',\n\t\t'") + "'", "Latest": len(h), "TableList": strings.Join(tables, ", "),
 		"Literals": literals, "All": strings.Join(quoted[1:], ", "), "AllLiteral": quoteLiteral(strings.Join(quoted[1:], ", ")),

@@ -94,7 +94,7 @@ func (h history) render(in scriptInput) (string, error) {
 	})
 }
 
-// laterCountsSQL lists the numbers of shards that reshards have recorded, in ascending order; see reshard.LaterType.
+// laterCountsSQL lists the numbers of shards that reshards have recorded, in ascending order; see LaterCountType.
 const laterCountsSQL = `ARRAY(SELECT split_part(typname, '_', 3)::int FROM pg_type WHERE typnamespace = schema_oid AND typname ~ '^split_into_[0-9]+_shards$' ORDER BY 1)`
 
 // dumpVersionSQL infers the version of a schema from its objects. Each migration needs a line, unless it only

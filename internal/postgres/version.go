@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage/outdated"
 )
 
@@ -167,7 +166,7 @@ func readVersion(ctx context.Context, db rowQuerier, schema Schema) (status Stat
 	var counts []int
 	err = db.QueryRow(ctx, schema.SQL(versionSQL)).Scan(&status.Version, &status.CompatibleFrom, &status.Shards)
 	if err == nil && status.Version == 0 && status.Shards == 0 {
-		counts, err = reshard.Counts(ctx, db, schema.Name())
+		counts, err = shardCounts(ctx, db, schema.Name())
 	}
 	if err != nil {
 		return Status{}, fmt.Errorf("read the version of the outbox tables: %w", err)

@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
@@ -57,7 +56,7 @@ func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error
 		batch.Queue(known.inserts[stored.Shard(m.Key, len(known.inserts))], args...)
 	}
 	if time.Since(known.readAt) > layoutValidFor {
-		batch.Queue(reshard.LayoutSQL, p.Schema.Name()).QueryRow(func(row pgx.Row) error { return known.scan(row, p.Schema) })
+		batch.Queue(postgres.ShardLayoutSQL, p.Schema.Name()).QueryRow(func(row pgx.Row) error { return known.scan(row, p.Schema) })
 	}
 	err = tx.SendBatch(ctx, &batch).Close()
 	if code := postgres.SQLState(err); code == undefinedObject || code == undefinedTable {
@@ -135,7 +134,7 @@ type layout struct {
 	readAt  time.Time
 }
 
-// scan reads the result of reshard.LayoutSQL.
+// scan reads the result of postgres.ShardLayoutSQL.
 func (l *layout) scan(row pgx.Row, schema Schema) error {
 	var counts []int
 	var present int
@@ -145,11 +144,11 @@ func (l *layout) scan(row pgx.Row, schema Schema) error {
 	if len(counts) == 0 {
 		return fmt.Errorf("%w (schema %s)", ErrNoSchema, schema.Name())
 	}
-	counts = reshard.UpTo(counts, present)
+	counts = postgres.CountsUpTo(counts, present)
 	shards := slices.Max(counts)
-	keyType := reshard.FirstType(shards)
+	keyType := postgres.FirstCountType(shards)
 	if len(counts) > 1 {
-		keyType = reshard.LaterType(shards)
+		keyType = postgres.LaterCountType(shards)
 	}
 	l.inserts, l.readAt = make([]string, shards), time.Now()
 	for shard := range l.inserts {
@@ -170,7 +169,7 @@ func (p Pgx) layout(ctx context.Context, tx pgx.Tx) (*layout, error) {
 		}
 	}
 	known := &layout{}
-	if err := known.scan(tx.QueryRow(ctx, reshard.LayoutSQL, p.Schema.Name()), p.Schema); err != nil {
+	if err := known.scan(tx.QueryRow(ctx, postgres.ShardLayoutSQL, p.Schema.Name()), p.Schema); err != nil {
 		return nil, err
 	}
 	cache[p.cacheKey()] = known
@@ -294,7 +293,7 @@ func (s DirectSQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Me
 // The second cast is resolved only if it is reached.
 func (s DirectSQL) checkedKey() string {
 	const checked = `CASE WHEN coalesce(pg_catalog.to_regtype(%s), %s::pg_catalog.text::pg_catalog.regtype) IS NOT NULL THEN $3::pg_catalog.text END`
-	return fmt.Sprintf(checked, postgres.EscapeLiteral(s.Schema.Table(reshard.FirstType(s.Shards))), postgres.EscapeLiteral(s.Schema.Table(reshard.LaterType(s.Shards))))
+	return fmt.Sprintf(checked, postgres.EscapeLiteral(s.Schema.Table(postgres.FirstCountType(s.Shards))), postgres.EscapeLiteral(s.Schema.Table(postgres.LaterCountType(s.Shards))))
 }
 
 func (s DirectSQL) insert(ctx context.Context, tx outbox.SQLTx, m *outbox.Message) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/pgrig"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -35,8 +35,8 @@ func TestPgxIsForwardedUntilItLearnsTheNewNumber(t *testing.T) {
 		}
 	}
 	write()
-	split := reshard.Options{Shards: 4, MaxPause: time.Minute, Timeout: 5 * time.Minute, By: "anna", Progress: func(int64) {}, Waiting: func(string) {}}
-	mustAnswer[reshard.Result](t)(pgstore.NewAdmin(pool, "").Resharder().Run(t.Context(), split))
+	split := postgres.ReshardOptions{Shards: 4, MaxPause: time.Minute, Timeout: 5 * time.Minute, By: "anna", Progress: func(int64) {}, Waiting: func(string) {}}
+	mustAnswer[postgres.ReshardResult](t)(pgstore.NewAdmin(pool, "").Resharder().Run(t.Context(), split))
 	write()
 	pgstore.AgeLayout(conn.Conn())
 	write()

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -20,7 +19,7 @@ import (
 
 func (w *world) reshard(shards int) {
 	w.tb.Helper()
-	o := reshard.Options{Shards: shards, MaxPause: time.Minute, Timeout: maxWait, Progress: func(int64) {}, Waiting: func(string) {}}
+	o := postgres.ReshardOptions{Shards: shards, MaxPause: time.Minute, Timeout: maxWait, Progress: func(int64) {}, Waiting: func(string) {}}
 	if _, err := postgres.NewAdmin(w.pool, "").Resharder().Run(w.tb.Context(), o); err != nil {
 		w.tb.Fatal(err)
 	}

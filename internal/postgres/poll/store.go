@@ -29,7 +29,6 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
-	"github.com/postrider/postrider/internal/postgres/reshard"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/outdated"
@@ -166,7 +165,7 @@ func (s *Store) Idle() bool { return s.pauses.idle() }
 // tables are missing or incomplete. It returns postgres.ErrNewerSchema if a later version has
 // migrated the tables and this version cannot use them. It also fails while `postrider reshard` runs.
 func (s *Store) Shards(ctx context.Context) (int, error) {
-	if reshard.Running(ctx, s.cfg.Pool, s.cfg.Schema.Name()) {
+	if postgres.ReshardRunning(ctx, s.cfg.Pool, s.cfg.Schema.Name()) {
 		return 0, outdated.Resharding{}
 	}
 	status, err := postgres.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 
@@ -87,7 +87,7 @@ func TestAReshardExplainsWhatTheOvertakenCommandHasReturned(t *testing.T) {
 }
 
 func TestReshardPrintsAPublicationsNameAsSQLThatIsSafeForATerminal(t *testing.T) {
-	result := reshardResult{Plan: reshard.Plan{Publications: []string{"ALTER PUBLICATION \"a\x1b[2J\nb\" ADD TABLE postrider.log_1"}}}
+	result := reshardResult{ReshardPlan: postgres.ReshardPlan{Publications: []string{"ALTER PUBLICATION \"a\x1b[2J\nb\" ADD TABLE postrider.log_1"}}}
 	if got, want := result.publicationLines()[1], `    ALTER PUBLICATION U&"a\001B[2J\000Ab" ADD TABLE postrider.log_1;`; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

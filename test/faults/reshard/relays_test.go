@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/postgres/reshard"
+	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -60,7 +60,7 @@ func TestRelayThatWasFrozenDuringASplitExits(t *testing.T) {
 
 		producers := s.produce(s.somePaths()...)
 		programs.Eventually(t, "the leases expire", nil, func() error {
-			plan := decode[reshard.Plan](s, s.run(owner, "reshard --shards 8 --dry-run --json"))
+			plan := decode[postgres.ReshardPlan](s, s.run(owner, "reshard --shards 8 --dry-run --json"))
 			return programs.Unless(len(plan.MustStop) == 0, "%v must stop", plan.MustStop)
 		})
 		s.run(owner, "reshard --shards 8 --yes")

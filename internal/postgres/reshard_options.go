@@ -1,6 +1,4 @@
-// Package reshard has the types that `postrider reshard` shares with package postgres, which does the work. It also
-// tells producers and relays what that command has done. docs/design/reshard.md describes the protocol.
-package reshard
+package postgres
 
 import (
 	"errors"
@@ -9,14 +7,14 @@ import (
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
-// Action is the action of the audit entry.
-const Action = "reshard"
+// ReshardAction is the action of the audit entry.
+const ReshardAction = "reshard"
 
 // ErrInDoubt means that the change may have been committed.
 var ErrInDoubt = errors.New("the database did not confirm the commit")
 
-// Options are the command's flags. All are required, except for Note and IgnoreSlots.
-type Options struct {
+// ReshardOptions are the flags of `postrider reshard`. All are required, except for Note and IgnoreSlots.
+type ReshardOptions struct {
 	Shards int
 	// MaxPause is how long producers may queue behind one attempt to get a lock.
 	MaxPause time.Duration
@@ -31,8 +29,8 @@ type Options struct {
 	Waiting func(heldBy string)
 }
 
-// Plan describes what Run would do.
-type Plan struct {
+// ReshardPlan describes what Resharder.Run would do.
+type ReshardPlan struct {
 	From int `json:"from"`
 	To   int `json:"to"`
 	// Stored and Parked count all messages and parked rows. Only those of the new shards move.
@@ -46,25 +44,25 @@ type Plan struct {
 	Publications []string `json:"publication_sql,omitempty"`
 }
 
-// Result describes what Run has done.
-type Result struct {
+// ReshardResult describes what Resharder.Run has done.
+type ReshardResult struct {
 	Moved   int64 `json:"moved"`
 	AuditID int64 `json:"audit_id,omitempty"`
 }
 
-// Refusal is an error that the operator can resolve. Nothing was changed.
-type Refusal struct {
+// ReshardRefusal is an error that the operator can resolve. Nothing was changed.
+type ReshardRefusal struct {
 	Why  string
 	Next phrase.Step
 	// Usage means that the flags are wrong.
 	Usage bool
 }
 
-func (r *Refusal) Error() string { return r.Why }
+func (r *ReshardRefusal) Error() string { return r.Why }
 
-// StillRunning returns the Refusal for these relays and workers.
+// StillRunning returns the ReshardRefusal for these relays and workers.
 func StillRunning(names []string) error {
-	return &Refusal{
+	return &ReshardRefusal{
 		Why:  "relays or workers are running: " + phrase.List(names),
 		Next: phrase.Say("stop them, and run the command again. One that was killed counts until its lease has expired, which takes 15 s by default"),
 	}
