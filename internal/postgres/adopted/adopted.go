@@ -139,13 +139,7 @@ func All(ctx context.Context, db Querier, schema string) ([]*Table, error) {
 	return all, nil
 }
 
-// OfRoute returns the table whose messages the route sends, or nil.
-func OfRoute(ctx context.Context, db Querier, schema, route string) (*Table, error) {
-	all, err := All(ctx, db, schema)
-	return Find(all, route), err
-}
-
-// Find is OfRoute for the result of All.
+// Find returns the table of All whose messages the route sends, or nil.
 func Find(all []*Table, route string) *Table {
 	for _, t := range all {
 		if t.Route == route && t.Source != "" {
