@@ -63,9 +63,6 @@ type Store interface {
 
 	// Only PostgreSQL has a use for the rest. The other stores embed contract.PlainStore.
 
-	// SetupWarning says what the store cannot do as it is configured, or returns two empty strings. The relay logs that
-	// at startup. It does no I/O.
-	SetupWarning() (problem, fix string)
 	// BrokenSources returns, by route, why an adopted or captured table no longer produces messages.
 	BrokenSources(ctx context.Context) (map[string]string, error)
 	// AwaitChange blocks only while the store knows that the roster is as it was at since, and that no timer is due soon.

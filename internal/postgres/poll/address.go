@@ -2,7 +2,6 @@ package poll
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -19,17 +18,6 @@ const checkAddressEvery = 20 * time.Second
 
 // primaryStartSQL returns no row on a standby.
 const primaryStartSQL = `SELECT pg_postmaster_start_time() WHERE NOT pg_is_in_recovery()`
-
-// SetupWarning returns a warning if the pool lacks the methods that are needed to follow a
-// failover. It implements storage.Store.
-func (s *Store) SetupWarning() (problem, fix string) {
-	_, configured := s.cfg.Pool.(contract.ConfiguredPool[*pgxpool.Config])
-	if _, resettable := s.cfg.Pool.(contract.ResettablePool); configured && resettable {
-		return "", ""
-	}
-	return "after a failover the relay may stay connected to the former primary",
-		fmt.Sprintf("give its pool (%T) the methods Config and Reset of *pgxpool.Pool", s.cfg.Pool)
-}
 
 // followAddress makes the pool follow an address that has moved. A proxy or DNS may lead new
 // connections to a new primary, while the old one still answers on the open connections.

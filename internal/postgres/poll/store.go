@@ -14,6 +14,7 @@
 package poll
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,7 @@ type Config struct {
 	// before pg_catalog.
 	//
 	// A wrapper of a *pgxpool.Pool must also forward Config and Reset. Without them the relay
-	// cannot disconnect from a former primary that still responds, and warns at startup.
+	// cannot disconnect from a former primary that still responds.
 	Pool postgres.DB
 	// Stream reports committed messages sooner than a poll does. The default is no stream.
 	// The caller starts and stops it.
@@ -114,42 +115,17 @@ type sharingPool struct {
 func (p sharingPool) Batches() *batching.Queue { return &p.store.batches }
 func (p sharingPool) LockWaits() chan struct{} { return p.store.lockWaits }
 
-// New validates the configuration and fills in the defaults. It does not connect. Its error lists
-// every problem in the configuration.
+// New fills in the defaults. It does not connect. Only the schema comes from users, so it checks nothing else.
 func New(cfg Config) (*Store, error) {
-	var errs []error
-	if cfg.Pool == nil {
-		errs = append(errs, errors.New("pool is missing"))
-	}
-	errs = append(errs, cfg.Schema.Validate())
-	grows := cfg.MaxInterval == 0 && cfg.IdleInterval == 0
-	if cfg.MinInterval == 0 {
-		cfg.MinInterval = 2 * time.Millisecond
-	}
-	if cfg.MaxInterval == 0 {
-		cfg.MaxInterval = max(cfg.MinInterval, backoff.BusyPollInterval)
-	}
-	if cfg.MinInterval < 0 || cfg.MaxInterval < cfg.MinInterval {
-		errs = append(errs, fmt.Errorf("poll intervals %s to %s: neither may be negative, nor the first longer than the second", cfg.MinInterval, cfg.MaxInterval))
-	}
-	if cfg.IdleAfter == 0 {
-		cfg.IdleAfter = time.Minute
-	}
-	if cfg.IdleAfter < 0 || cfg.IdleInterval != 0 && cfg.IdleInterval < cfg.MaxInterval {
-		errs = append(errs, fmt.Errorf("idle interval %s after %s: the first must not be shorter than %s, nor the second negative", cfg.IdleInterval, cfg.IdleAfter, cfg.MaxInterval))
-	}
-	if cfg.PageSize == 0 {
-		cfg.PageSize = 2000
-	}
-	if cfg.InlineGaps == 0 {
-		cfg.InlineGaps = 1000
-	}
-	if cfg.PageSize < 0 || cfg.InlineGaps < 0 {
-		errs = append(errs, fmt.Errorf("page size %d and inline gaps %d must not be negative", cfg.PageSize, cfg.InlineGaps))
-	}
-	if err := errors.Join(errs...); err != nil {
+	if err := cfg.Schema.Validate(); err != nil {
 		return nil, fmt.Errorf("poll: %w", err)
 	}
+	grows := cfg.MaxInterval == 0 && cfg.IdleInterval == 0
+	cfg.MinInterval = cmp.Or(cfg.MinInterval, 2*time.Millisecond)
+	cfg.MaxInterval = cmp.Or(cfg.MaxInterval, max(cfg.MinInterval, backoff.BusyPollInterval))
+	cfg.IdleAfter = cmp.Or(cfg.IdleAfter, time.Minute)
+	cfg.PageSize = cmp.Or(cfg.PageSize, 2000)
+	cfg.InlineGaps = cmp.Or(cfg.InlineGaps, 1000)
 	pauses := newPauses(cfg)
 	pauses.grows = grows
 	return &Store{
