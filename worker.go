@@ -273,9 +273,15 @@ func (w *Worker) Stats() relay.Stats {
 	return current.relay.Stats()
 }
 
+// Status is the state of an outbox. As JSON, its fields are those of `postrider status --json`.
+type Status = admin.Status
+
+// StatusOptions limit what reading a [Status] costs. The zero value works. The field CountUpTo is the most parked
+// messages that are counted for each state, shard and route. Its default is 100,000.
+type StatusOptions = admin.StatusOptions
+
 // Status asks the database for the backlog and the failed messages of all routes, as `postrider status` does.
-// It is for package telemetry: pass the Worker to NewWorkerCollector.
-func (w *Worker) Status(ctx context.Context, options admin.StatusOptions) (admin.Status, error) {
+func (w *Worker) Status(ctx context.Context, options StatusOptions) (Status, error) {
 	pool := w.pool
 	if current := w.current.Load(); current != nil {
 		pool = current.pool // it answers while the application's pool is exhausted

@@ -16,7 +16,6 @@ import (
 
 	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -222,7 +221,7 @@ func TestTheRelayWorksWhileThePoolIsExhausted(t *testing.T) {
 
 	w, _ := f.start(Orders.Publish("analytics", &membroker.Publisher{Broker: membroker.New()}))
 	f.awaitOutcomes(w, 1, 0)
-	status, err := w.Status(t.Context(), admin.StatusOptions{})
+	status, err := w.Status(t.Context(), postrider.StatusOptions{})
 	if err != nil || len(status.Routes) != 1 {
 		t.Errorf("the status is %+v, %v", status, err)
 	}

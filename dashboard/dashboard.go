@@ -55,8 +55,8 @@ type Config struct {
 	// MaxAge is how long a message may wait before that is a problem. The default is
 	// 1 minute.
 	MaxAge time.Duration
-	// Status limits the cost of the status queries. Its field CountUpTo is the most messages that one figure
-	// counts, by default 10,000.
+	// Status limits the cost of the status queries. It is a postrider.StatusOptions. Here the default of CountUpTo
+	// is 10,000.
 	Status admin.StatusOptions
 	// Connections is the maximum number of concurrent calls to Store. The default is 2.
 	Connections int

@@ -27,7 +27,7 @@ type StoreConfig struct {
 	MaxAge time.Duration
 	// Timeout is the maximum duration of one request to the store. The default is 2 s.
 	Timeout time.Duration
-	// CountUpTo is the most messages that one figure counts. The default is 10,000.
+	// CountUpTo is that of postrider.StatusOptions. The default is 10,000.
 	CountUpTo int
 }
 
