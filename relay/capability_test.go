@@ -16,7 +16,7 @@ func TestCapabilitiesAreLookedForBehindWrappers(t *testing.T) {
 	files := token.NewFileSet()
 	interfaces := map[string]bool{}
 	var ours []*ast.File
-	for _, dir := range []string{".", "../outbox"} {
+	for _, dir := range []string{".", "../outbox", "../internal/storage"} {
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -23,12 +22,12 @@ func exampleFile() (path string, remove func()) {
 	return filepath.Join(dir, "shop.db"), func() { _ = os.RemoveAll(dir) }
 }
 
-// An order and its event commit together; a lease hands the event out.
+// An order and its event commit together.
 func Example() {
 	path, remove := exampleFile()
 	defer remove()
 	ctx := context.Background()
-	store, err := sqlitestore.Open(ctx, path, sqlitestore.Options{Shards: 1})
+	store, err := sqlitestore.Open(ctx, path, sqlitestore.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -57,20 +56,8 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	// What package relay does with a store:
-	lease, err := store.Acquire(ctx, storage.Claim{Route: "orders", Owner: "example", TTL: claim.TTL, Topics: []string{"**"}})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer lease.Close(ctx)
-	got, err := lease.Receive(ctx, 10)
-	if err != nil {
-		log.Fatal(err)
-	}
-	for _, d := range got {
-		fmt.Println(d.Message.Type, string(d.Message.Payload))
-	}
-	// Output: order.created {"orderId":"o1"}
+	fmt.Println("committed") // pass store to relay.New to send the event
+	// Output: committed
 }
 
 // An application that has a database file already adds Postrider's tables to it.

@@ -69,3 +69,26 @@ func hasExample(p *doc.Package) bool {
 	return len(p.Examples) > 0 || some(p.Funcs) ||
 		slices.ContainsFunc(p.Types, func(t *doc.Type) bool { return len(t.Examples) > 0 || some(t.Funcs) })
 }
+
+// Users copy the examples, and cannot import an internal package.
+func TestExamplesImportOnlyPublicPackages(t *testing.T) {
+	var examples []string
+	for _, pattern := range []string{"", "*", "store/*", "broker/*", "inbox/*"} {
+		found, _ := filepath.Glob(filepath.Join(top, pattern, "example*_test.go"))
+		examples = append(examples, found...)
+	}
+	if len(examples) < 20 {
+		t.Fatalf("only %d examples were found", len(examples))
+	}
+	for _, name := range examples {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, imported := range file.Imports {
+			if strings.Contains(imported.Path.Value, "/internal/") {
+				t.Errorf("%s imports %s", name, imported.Path.Value)
+			}
+		}
+	}
+}
