@@ -223,7 +223,7 @@ type RouteStatus struct {
 	// Troubles are the ongoing errors that the route's relays report, grouped by relay, the oldest
 	// first. Intermittent ones follow the others.
 	Troubles []storage.Trouble `json:"troubles,omitempty"`
-	// RelayTraffic is the throughput of each of the route's relays.
+	// Traffic is the throughput of each of the route's relays.
 	Traffic []RelayTraffic `json:"traffic,omitempty"`
 
 	servedAs []servedAs // the names that its relays use; complete only if some route was renamed

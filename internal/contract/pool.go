@@ -11,7 +11,7 @@ type LeasePool interface {
 }
 
 // BatchingPool is an optional interface of a postgres.DB. Without it, each lease sends its own statements.
-// Package pgstore asks for it.
+// Package postgres asks for it.
 type BatchingPool interface {
 	// Batches returns the queue in which leases combine their statements. It is always the same.
 	Batches() *batching.Queue
@@ -19,7 +19,7 @@ type BatchingPool interface {
 
 // LockLimitingPool is an optional interface of a postgres.DB. Without it, calls that wait for locked
 // cursors can occupy all connections.
-// Package pgstore asks for it.
+// Package postgres asks for it.
 type LockLimitingPool interface {
 	// LockWaits returns a semaphore, always the same. Its capacity is the number of calls that may
 	// wait in the server for a cursor's row.

@@ -16,7 +16,7 @@ type Report struct {
 	At time.Time `json:"at"`
 	// Troubles are the relay's ongoing errors. It is empty if there are none.
 	Troubles []Trouble `json:"troubles"`
-	// RouteReport has the throughput of the relay's first 100 routes.
+	// Traffic has the throughput of the relay's first 100 routes.
 	Traffic []RouteReport `json:"traffic,omitempty"`
 	// Sending tells other relays how well this one can send, by route. A route is included only
 	// while some relay cannot send on it. Keys

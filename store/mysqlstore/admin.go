@@ -17,9 +17,9 @@ import (
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
-// Admin returns the store's admin.Store, for operators. It works until Close.
+// Admin returns the store for operators, as dashboard.Config needs it. It works until Close.
 //
-// A message is listed only once it has a sequence number. So the admin.Store first runs the
+// A message is listed only once it has a sequence number. So that store first runs the
 // sequencer for up to two seconds, on new messages that no relay has numbered yet. That requires an
 // operator's privileges. Status also counts the messages that remain unnumbered.
 func (s *Store) Admin() admin.Store {

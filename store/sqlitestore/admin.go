@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/sqlstore"
 )
 
-// Admin lets operators read and change the messages in a file. It implements admin.Store. Errors wrap
+// Admin lets operators read and change the messages in a file. Pass it on in dashboard.Config. Errors wrap
 // ErrNoTables if the tables are missing. Admin is safe for concurrent use.
 type Admin struct {
 	*sharedAdmin
@@ -36,7 +36,7 @@ func Members(ctx context.Context, db *sql.DB) (members []admin.RelayStatus, err 
 	return sqlstore.Members(ctx, sqlstore.SQLite, db)
 }
 
-// MayAct returns true, because SQLite has no roles. It implements admin.Store.
+// MayAct returns true, because SQLite has no roles.
 func (*Admin) MayAct(context.Context) (bool, error) { return true, nil }
 
 // Eraser returns the operations behind `postrider erase`. Applications do not need it.

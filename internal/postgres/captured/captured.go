@@ -1,5 +1,5 @@
 // Package captured is what backfill, relays, status and doctor know about the tables that the SQL
-// function capture watches. Migration 0013 of package pgstore defines that function and its records.
+// function capture watches. Migration 0013 of package postgres defines that function and its records.
 package captured
 
 import (

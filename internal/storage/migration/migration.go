@@ -18,7 +18,7 @@ import (
 
 // History is all migrations, in their order. The tables have version n after the first n
 // migrations. Programs of the version before keep running during a migration. The type history of
-// package pgstore says what a migration may do meanwhile.
+// package postgres says what a migration may do meanwhile.
 type History []Step
 
 // Step is one migration. Its SQL is in NNNN_name.sql, and in NNNN_name.shard.sql, which runs once

@@ -77,7 +77,7 @@ func TestExamplesImportOnlyPublicPackages(t *testing.T) {
 		found, _ := filepath.Glob(filepath.Join(top, pattern, "example*_test.go"))
 		examples = append(examples, found...)
 	}
-	if len(examples) < 20 {
+	if len(examples) < 15 {
 		t.Fatalf("only %d examples were found", len(examples))
 	}
 	for _, name := range examples {

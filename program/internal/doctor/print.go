@@ -21,7 +21,7 @@ const (
 	narrowestText = 30
 )
 
-// Lines returns the report for people, safe for a terminal. width is as for Finding.Lines.
+// Lines returns the report for people, safe for a terminal. width is as for Result.Lines.
 func (r *Report) Lines(width int) []string {
 	head := r.Database
 	if r.Schema != "" {
