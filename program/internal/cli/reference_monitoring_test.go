@@ -61,7 +61,7 @@ func writeMetrics(t *testing.T, page *markdown) {
 
 func countCollectors(t *testing.T) (n int) {
 	inspectSource(t, func(node ast.Node) {
-		if f, ok := node.(*ast.FuncDecl); ok && f.Name.Name == "Describe" && strings.Contains(types.ExprString(f.Type), "prometheus.Desc") {
+		if f, ok := node.(*ast.FuncDecl); ok && f.Recv != nil && f.Name.Name == "Describe" && strings.Contains(types.ExprString(f.Type), "prometheus.Desc") {
 			n++
 		}
 	})
