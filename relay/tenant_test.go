@@ -116,7 +116,7 @@ func TestReportNamesTheLargestBacklogs(t *testing.T) {
 		n.burst(10, ofTenant("small"))
 		n.start()
 		time.Sleep(10 * time.Second)
-		if got := fmt.Sprint(n.report().Backlogs); got != "[{orders [{hot 500}] [{a 900} {b 500}] tenant false}]" {
+		if got := fmt.Sprint(n.report().Backlogs); got != "[{orders [{hot 500}] [{a 900} {b 500}] tenant false false}]" {
 			n.Error(got)
 		}
 		close(release)
