@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/postrider/postrider/examples/orders/demo"
@@ -37,6 +39,8 @@ func (c *demoCommand) Validate() error {
 }
 
 func (c *demoCommand) Run(ctx context.Context, log *slog.Logger) error {
+	ctx, stop := untilHangup(ctx)
+	defer stop()
 	err := demo.Run(ctx, demo.Options{
 		Addr:     c.Addr,
 		Plain:    c.Plain,
@@ -54,6 +58,16 @@ func (c *demoCommand) Run(ctx context.Context, log *slog.Logger) error {
 		return usage(err)
 	}
 	return err
+}
+
+// untilHangup makes a closed terminal stop the demo in order, as Ctrl-C does. A terminal can send
+// its signal twice, and it takes the reader of a pipe with it. Neither must cut that stop short.
+func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) { // by nohup
+		return ctx, func() {}
+	}
+	signal.Ignore(syscall.SIGPIPE)
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
 // demoRelayCommand is the demo's relay in a process of its own. Only the demo

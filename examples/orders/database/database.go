@@ -10,18 +10,20 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/order"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
 // Database is an open database. The order service uses its fields; only
-// the demo, which has the relay in the same process, uses NewRelay.
+// the demo uses NewRelay and NewAdmin.
 type Database struct {
 	DB       *sql.DB
 	Dialect  order.Dialect
 	Inserter outbox.Inserter[*sql.Tx]
 
 	newRelay func(relay.Config) (*relay.Relay, error)
+	newAdmin func() (admin.Store, error)
 	closers  []func() error
 }
 
@@ -57,7 +59,10 @@ func Open(ctx context.Context, where config.Database, schema string) (*Database,
 // NewRelay returns a relay for the database. Its connections are closed with d.
 func (d *Database) NewRelay(c relay.Config) (*relay.Relay, error) { return d.newRelay(c) }
 
-// Close closes everything that Open and NewRelay opened.
+// NewAdmin returns the outbox as a dashboard needs it. Its connections are closed with d.
+func (d *Database) NewAdmin() (admin.Store, error) { return d.newAdmin() }
+
+// Close closes everything that d has opened.
 func (d *Database) Close() error {
 	var errs []error
 	for i := len(d.closers) - 1; i >= 0; i-- {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/postrider/postrider/examples/orders/mysqlpool"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
@@ -26,6 +27,14 @@ func openMySQL(ctx context.Context, url string) (*Database, error) {
 		d.closers = append(d.closers, store.Close)
 		c.Store = store
 		return relay.New(c)
+	}
+	d.newAdmin = func() (admin.Store, error) {
+		store, err := mysqlstore.Open(ctx, cfg)
+		if err != nil {
+			return nil, err
+		}
+		d.closers = append(d.closers, store.Close)
+		return store.Admin(), nil
 	}
 	return d, nil
 }

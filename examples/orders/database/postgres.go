@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -39,6 +40,7 @@ func openPostgres(ctx context.Context, url, schema string) (*Database, error) {
 		}
 		return pgrelay.New(own, pgstore.Schema(schema), c)
 	}
+	d.newAdmin = func() (admin.Store, error) { return pgstore.NewAdmin(pool, pgstore.Schema(schema)), nil }
 	return d, nil
 }
 

@@ -3,6 +3,7 @@ package database
 import (
 	"context"
 
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -19,6 +20,7 @@ func openSQLite(ctx context.Context, path string) (*Database, error) {
 			c.Store = store
 			return relay.New(c)
 		},
-		closers: []func() error{store.Close},
+		newAdmin: func() (admin.Store, error) { return sqlitestore.NewAdmin(store.DB()), nil },
+		closers:  []func() error{store.Close},
 	}, nil
 }

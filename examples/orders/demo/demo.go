@@ -1,5 +1,5 @@
 // Package demo runs the whole shop: order service, relay, the services that
-// react to orders, their databases, an AWS emulator, and a page that shows all
+// react to orders, their databases, an AWS emulator, Postrider's dashboard, and a page that shows all
 // of it. Everything is in one process but for the relay, which has one of its
 // own so that it can be killed.
 package demo
@@ -16,11 +16,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/postrider/postrider/dashboard"
 	"github.com/postrider/postrider/examples/orders/demo/journal"
 	"github.com/postrider/postrider/examples/orders/demo/relayprocess"
 	"github.com/postrider/postrider/examples/orders/order"
 	"github.com/postrider/postrider/examples/orders/page"
 	"github.com/postrider/postrider/examples/orders/web"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/text/cmdline"
 )
 
 // Options of a run.
@@ -95,13 +98,15 @@ func Run(ctx context.Context, o Options) error {
 type shop struct {
 	Options
 	*parts
-	peers    *peers
-	listener net.Listener
-	orders   *order.Service
-	relay    *relayprocess.Process
-	journal  *journal.Journal
-	watch    *watch
-	page     *page.Page
+	peers     *peers
+	listener  net.Listener
+	orders    *order.Service
+	relay     *relayprocess.Process
+	journal   *journal.Journal
+	watch     *watch
+	page      *page.Page
+	admin     *admin.Admin // of the outbox
+	dashboard *dashboard.Dashboard
 }
 
 func assemble(ctx context.Context, o Options, f *folder) (*shop, error) {
@@ -147,17 +152,34 @@ func (s *shop) build(ctx context.Context) (err error) {
 		Changed:  s.journal.Touch,
 		Logger:   s.Logger,
 	})
+	store, err := s.peers.db.NewAdmin()
+	if err != nil {
+		return err
+	}
+	s.admin = admin.New(store)
+	if s.dashboard, err = newDashboard(store); err != nil {
+		return err
+	}
+	if !s.peers.folder.whole {
+		if err := s.replayLost(ctx); err != nil {
+			return err
+		}
+		s.peers.folder.whole = true
+	}
 	s.watch = newWatch(s)
+	_ = s.watch.refresh(ctx) // so that the first page is true; its run reports errors
 	shown := page.Config{Source: s.watch, Place: s.placeForPage, Experiments: s.experiments(), Logger: s.Logger}
 	if s.search != nil {
 		shown.Search = func(ctx context.Context, query string) ([]page.Hit, int, error) { return find(ctx, s.search, query) }
+	}
+	if s.onAWS() {
+		shown.DeadLetters = s.deadLetterQueues()
 	}
 	s.page, err = page.New(shown)
 	return err
 }
 
-// handler answers what belongs to the order service with it, everything else
-// with the page.
+// handler serves the order service, the search, the dashboard and the page.
 func (s *shop) handler() http.Handler {
 	orders, mux := s.orders.Handler(), http.NewServeMux()
 	mux.Handle("/orders", orders)
@@ -166,6 +188,7 @@ func (s *shop) handler() http.Handler {
 	if s.search != nil {
 		mux.Handle("/search", s.search.Handler())
 	}
+	s.addDashboard(mux)
 	mux.Handle("/", s.page.Handler())
 	return mux
 }
@@ -201,6 +224,7 @@ func (s *shop) run(ctx context.Context) error {
 	}
 	run(s.relay.Run)
 	run(func(ctx context.Context) error { return web.Serve(ctx, s.listener, s.handler(), s.Logger) })
+	run(s.dashboard.Run)
 	run(s.watch.run)
 	run(s.page.Run)
 	var result report
@@ -247,7 +271,7 @@ func (s *shop) work(ctx context.Context) (report, error) {
 		fmt.Fprintln(s.Out, "\nstopping")
 		return report{}, ctx.Err()
 	}
-	result, err := s.settle(ctx, s.Patience)
+	result, err := s.settle(ctx, s.Patience, nil)
 	if err == nil {
 		fmt.Fprintln(s.Out)
 		result.print(s.Out)
@@ -297,6 +321,7 @@ func (s *shop) introduce() {
 	say("a relay reads the event from the database and sends it; services react, each once.")
 	say("")
 	say("  page          %s", s.url())
+	say("  dashboard     %s/dashboard/ without a login, only for this machine", s.url())
 	say("  orders        %s", s.url())
 	say("  database      %s", s.peers.where)
 	s.parts.introduce(say)
@@ -312,6 +337,8 @@ func (s *shop) introduce() {
 	say("")
 	say("Open the page, or place an order here:")
 	say("  curl -sS %s/orders -H 'Content-Type: application/json' -d '{\"customerId\":\"c1\",\"amountCents\":4999}'", s.url())
+	say("Look at the outbox from a terminal (`make build` puts postrider into bin/):")
+	say("  postrider status --db-file %s", cmdline.Quote(s.peers.folder.databaseURL()))
 	say("")
 	say("Press Ctrl-C to stop.")
 	say("")

@@ -25,12 +25,17 @@ const (
 
 func (s *shop) experiments() []page.Experiment {
 	list := []page.Experiment{{
-		Name: "kill-relay", Title: "Kill the relay",
+		Name: "fail-message", Title: "Fail a message", Dashboard: "/dashboard/failures",
+		Expect: "The broker refuses an order’s message, so it fails in the outbox. The order’s later events wait behind it, and other orders pass. " +
+			"You repair this one: retry it in the dashboard.",
+		Run: s.failMessage,
+	}, {
+		Name: "kill-relay", Title: "Kill the relay", Dashboard: "/dashboard/",
 		Expect: "The relay’s process gets kill -9 while it sends. Orders still commit, and their messages wait in the database. " +
 			"After three seconds another process continues from the last recorded position. It sends some messages a second time, which has no effect.",
 		Run: s.killRelay,
 	}, {
-		Name: "broker-away", Title: "Cut off the broker",
+		Name: "broker-away", Title: "Cut off the broker", Dashboard: "/dashboard/",
 		Expect: "For five seconds " + s.brokers() + " cannot be reached. Customers do not notice: orders commit. " +
 			"The relay uses up no attempt. It checks now and then whether the broker is available again, and then sends the waiting messages.",
 		Run: s.takeBrokerAway,
@@ -54,18 +59,21 @@ func (s *shop) experiments() []page.Experiment {
 	}
 	list = slices.DeleteFunc(list, func(e page.Experiment) bool {
 		return e.Name == "broker-away" && !s.onAWS() && s.peers.nats == nil || // somebody else's is not ours to take away
-			e.Name == "deliver-twice" && !s.onAWS() // the proxy that does it is the emulator's
+			(e.Name == "deliver-twice" || e.Name == "fail-message") && !s.onAWS() // the proxy that does these is the emulator's
 	})
 	for i := range list {
-		list[i].Run = s.quietly(list[i].Run)
+		list[i].Run = s.prepared(list[i].Run)
 	}
 	return list
 }
 
-// quietly keeps what an experiment causes out of the services' log: it is
-// expected, and the page tells it.
-func (s *shop) quietly(run func(context.Context, func(string)) (string, error)) func(context.Context, func(string)) (string, error) {
+// prepared runs an experiment only if messages can flow. It keeps what the experiment causes out of
+// the services' log: that is expected, and the page tells it.
+func (s *shop) prepared(run func(context.Context, func(string)) (string, error)) func(context.Context, func(string)) (string, error) {
 	return func(ctx context.Context, say func(string)) (string, error) {
+		if now, err := s.readOutbox(ctx); err == nil && now.Paused {
+			return "Nothing was done, because the route is paused. Resume it in the dashboard first.", nil
+		}
 		s.hushed.Store(true)
 		defer s.hushed.Store(false)
 		return run(ctx, say)
@@ -120,9 +128,13 @@ func (s *shop) copies() int {
 }
 
 // verify waits until every service has every order, and is an error if some
-// are missing, or there are too many.
+// are missing, or there are too many. An order whose message has failed or was discarded is not missing.
 func (s *shop) verify(ctx context.Context) error {
-	r, err := s.settle(ctx, experimentPatience)
+	stopped, err := s.stoppedOrders(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := s.settle(ctx, experimentPatience, stopped)
 	if err != nil {
 		return err
 	}
@@ -133,21 +145,27 @@ func (s *shop) verify(ctx context.Context) error {
 	return nil
 }
 
-// placeFor places orders at the pace until the time is over or stop is closed.
-func (s *shop) placeFor(ctx context.Context, d time.Duration) (n int, err error) {
-	for end := time.Now().Add(d); time.Now().Before(end); n++ {
-		if _, err := place(ctx, s.url(), 1, func(int) request { return numbered(n + 1) }); err != nil {
-			return n, err
+// placeFor places orders at the pace until the time is over.
+func (s *shop) placeFor(ctx context.Context, d time.Duration) error {
+	for n, end := 1, time.Now().Add(d); time.Now().Before(end); n++ {
+		if _, err := place(ctx, s.url(), 1, func(int) request { return numbered(n) }); err != nil {
+			return err
 		}
 		if !sleep(ctx, pace) {
-			return n, ctx.Err()
+			return ctx.Err()
 		}
 	}
-	return n, nil
+	return nil
+}
+
+// countFromNow returns a function that counts the orders since this call, whoever has placed them.
+func (s *shop) countFromNow() func() int {
+	before := s.journal.Counts().Committed
+	return func() int { return s.journal.Counts().Committed - before }
 }
 
 func (s *shop) killRelay(ctx context.Context, say func(string)) (string, error) {
-	copies, sent := s.copies(), s.journal.Counts().Sent
+	placed, copies, sent := s.countFromNow(), s.copies(), s.journal.Counts().Sent
 	if _, err := place(ctx, s.url(), burst, numbered); err != nil {
 		return "", err
 	}
@@ -161,21 +179,20 @@ func (s *shop) killRelay(ctx context.Context, say func(string)) (string, error) 
 		return "", errors.New("no relay was running just now")
 	}
 	say(fmt.Sprintf("Process %d is killed. Orders still commit: see their messages wait in the database.", killed))
-	n, err := s.placeFor(ctx, 2500*time.Millisecond)
-	if err != nil {
+	if err := s.placeFor(ctx, 2500*time.Millisecond); err != nil {
 		return "", err
 	}
 	another := func() bool { now := s.relay.State(); return now.Ready && now.PID != killed }
 	if err := s.awaitSoon(ctx, "the start of another relay", another); err != nil {
 		return "", err
 	}
-	next, away := s.relay.State().PID, time.Since(at)
+	next, away, n := s.relay.State().PID, time.Since(at), placed()
 	say(fmt.Sprintf("Process %d continues.", next))
 	if err := s.verify(ctx); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("Process %d was killed; process %d continued after %.1f s. All %d orders placed meanwhile are in %s. %s",
-		killed, next, away.Seconds(), burst+n, s.everybody(), came(s.copies()-copies)), nil
+		killed, next, away.Seconds(), n, s.everybody(), came(s.copies()-copies)), nil
 }
 
 // came says how many copies there were.
@@ -190,29 +207,31 @@ func came(copies int) string {
 }
 
 func (s *shop) takeBrokerAway(ctx context.Context, say func(string)) (outcome string, err error) {
-	before := s.relay.State()
+	before, placed := s.relay.State(), s.countFromNow()
 	if err := s.setAway(true); err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, s.setAway(false)) }()
 	say("The broker is cut off. Orders still commit: see their messages wait in the database.")
-	n, err := s.placeFor(ctx, brokerAway)
+	if err := s.placeFor(ctx, brokerAway); err != nil {
+		return "", err
+	}
+	backlog, err := s.readOutbox(ctx)
 	if err != nil {
 		return "", err
 	}
-	waited := s.journal.Counts().Waiting
 	if err := s.setAway(false); err != nil {
 		return "", err
 	}
-	back := time.Now()
 	say("The broker is available again.")
+	back, n := time.Now(), placed()
 	if err := s.verify(ctx); err != nil {
 		return "", err
 	}
 	after := s.relay.State()
 	return fmt.Sprintf("The broker was unavailable for %.1f s. %d orders were placed meanwhile, and %d waited; %.1f s after it recovered, they were in %s. "+
 		"The relay failed to reach it %d times, and used up %d attempts.",
-		brokerAway.Seconds(), n, waited, time.Since(back).Seconds(), s.everybody(), after.Unavailable-before.Unavailable, after.Retried-before.Retried), nil
+		brokerAway.Seconds(), n, backlog.Waiting-backlog.Blocked, time.Since(back).Seconds(), s.everybody(), after.Unavailable-before.Unavailable, after.Retried-before.Retried), nil
 }
 
 // setAway cuts the broker off, or lets it come back.
@@ -239,14 +258,13 @@ func (s *shop) failNotification(ctx context.Context, say func(string)) (string, 
 	refused := s.journal.Counts().Services[at].Refusals
 	s.mail.catcher.Down()
 	defer s.mail.catcher.Up()
-	begin := time.Now()
+	begin, placed := time.Now(), s.countFromNow()
 	say("The mail server closes every connection. Orders still commit.")
-	n, err := s.placeFor(ctx, mailAway/2)
-	if err != nil {
+	if err := s.placeFor(ctx, mailAway/2); err != nil {
 		return "", err
 	}
 	others := func() bool {
-		for _, o := range s.journal.Newest(n) {
+		for _, o := range s.journal.Newest(placed()) {
 			for i, v := range o.Visits {
 				if i != at && v.Done.IsZero() {
 					return false
@@ -258,13 +276,13 @@ func (s *shop) failNotification(ctx context.Context, say func(string)) (string, 
 	down, cancel := context.WithDeadline(ctx, begin.Add(mailAway))
 	defer cancel()
 	if s.await(down, others) == nil {
-		say(fmt.Sprintf("All but notification are done with the %d orders.", n))
+		say(fmt.Sprintf("All but notification are done with the %d orders.", placed()))
 	}
 	if !sleep(ctx, time.Until(begin.Add(mailAway))) {
 		return "", ctx.Err()
 	}
 	s.mail.catcher.Up()
-	back := time.Now()
+	back, n := time.Now(), placed()
 	say("The mail server is available again.")
 	if err := s.verify(ctx); err != nil {
 		return "", err
@@ -307,19 +325,18 @@ func (s *shop) poisonMessage(ctx context.Context, say func(string)) (string, err
 	if err != nil {
 		return "", err
 	}
-	begin := time.Now()
+	begin, placed := time.Now(), s.countFromNow()
 	if err := s.poison(ctx); err != nil {
 		return "", err
 	}
 	say("It is in. " + s.givesUp() + " Other orders do not wait for it.")
-	n, err := s.placeFor(ctx, 2*time.Second)
-	if err != nil {
+	if err := s.placeFor(ctx, 2*time.Second); err != nil {
 		return "", err
 	}
 	if err := s.awaitDeadLetters(ctx, before); err != nil {
 		return "", err
 	}
-	took := time.Since(begin)
+	took, n := time.Since(begin), placed()
 	if err := s.verify(ctx); err != nil {
 		return "", err
 	}

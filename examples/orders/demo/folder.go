@@ -25,6 +25,8 @@ type folder struct {
 	path      string
 	temporary bool
 	lock      *os.File
+	// whole: the emulator's data is complete. It is not after a run that did not end in order.
+	whole bool
 }
 
 // open makes or reuses the folder of a run. It starts this program anew where
@@ -39,7 +41,7 @@ func open(o Options) (*folder, error) {
 		if err != nil {
 			return nil, fmt.Errorf("create a folder for the demo's data: %w", err)
 		}
-		return &folder{path: path, temporary: true}, nil
+		return &folder{path: path, temporary: true, whole: true}, nil
 	}
 	// What is in the emulator and at the broker belongs to what is in the database, so
 	// each kind of them has a folder of its own.
@@ -70,6 +72,7 @@ func open(o Options) (*folder, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
+	f.whole = os.Remove(f.endMark()) == nil
 	return f, nil
 }
 
@@ -90,6 +93,12 @@ func restartWith(dir string) error {
 }
 
 func (f *folder) emulator() string { return filepath.Join(f.path, "aws") }
+
+// endMark is a file that exists between two runs, if the first has ended in order.
+func (f *folder) endMark() string { return filepath.Join(f.path, "ended") }
+
+// databaseURL is the file with the database's URL, which may have a password.
+func (f *folder) databaseURL() string { return filepath.Join(f.path, "database.url") }
 
 // topic is the folder's own at a broker that others use too.
 func (f *folder) topic() string {
@@ -130,10 +139,10 @@ func (f *folder) String() string {
 	return f.path
 }
 
-// close removes a temporary folder.
+// close removes a temporary folder. Of a kept one it removes the database's URL.
 func (f *folder) close() error {
 	if f.temporary {
 		return os.RemoveAll(f.path)
 	}
-	return f.lock.Close()
+	return errors.Join(os.RemoveAll(f.databaseURL()), f.lock.Close())
 }

@@ -28,6 +28,8 @@ type parts struct {
 	search    *search.Service    // nil: plain
 	// away: the broker is cut off.
 	away atomic.Bool
+	// poisoned is how many messages have bypassed the outbox.
+	poisoned atomic.Int64
 	// hushed: an experiment is running, and what goes wrong is no news.
 	hushed atomic.Bool
 	log    *slog.Logger // of the services
@@ -111,12 +113,15 @@ func (s *shop) poison(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sent := publisher.Publish(ctx, []outbox.Message{{ID: uuid.New(), Topic: event.Topic, Payload: []byte(poisoned)}})
+	sent := publisher.Publish(ctx, []outbox.Message{{ID: uuid.New(), Topic: event.Topic, Payload: []byte(halfAnOrder)}})
+	if sent[0].Err == nil {
+		s.poisoned.Add(1)
+	}
 	return errors.Join(sent[0].Err, end())
 }
 
-// poisoned is no order.
-const poisoned = `{"orderId": "none", "customerId`
+// halfAnOrder cannot be read.
+const halfAnOrder = `{"orderId": "none", "customerId`
 
 func (p *parts) introduce(say func(format string, args ...any)) {
 	say("  relay         topic %s → %s", event.Topic, config.Redact(p.broker.To()))

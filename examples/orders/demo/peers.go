@@ -3,6 +3,8 @@ package demo
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -60,7 +62,10 @@ func (p *peers) start(ctx context.Context, o Options) (err error) {
 	}
 	p.where = where.String()
 	if p.server != nil {
-		p.where = "PostgreSQL of the demo's own, " + p.where
+		p.where = "PostgreSQL of the demo's own"
+	}
+	if err := os.WriteFile(p.folder.databaseURL(), []byte(p.url+"\n"), 0o600); err != nil {
+		return fmt.Errorf("write the database's URL: %w", err)
 	}
 	if p.db, err = database.Open(ctx, where, ""); err != nil {
 		return err
@@ -93,7 +98,7 @@ func (p *peers) close() error {
 	}
 	if p.aws != nil {
 		if !p.folder.temporary {
-			errs = append(errs, p.flush(context.Background()))
+			errs = append(errs, p.keep())
 		}
 		p.aws.Close()
 	}
@@ -104,4 +109,12 @@ func (p *peers) close() error {
 		errs = append(errs, p.server.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// keep has the emulator write its data, and marks the folder if nothing is missing in it.
+func (p *peers) keep() error {
+	if err := p.flush(context.Background()); err != nil || !p.folder.whole {
+		return err
+	}
+	return os.WriteFile(p.folder.endMark(), nil, 0o600)
 }

@@ -2,12 +2,15 @@ package demo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +37,7 @@ const (
 type request struct {
 	CustomerID  string `json:"customerId"`
 	AmountCents int64  `json:"amountCents"`
+	key         string // its Idempotency-Key; empty: a new one
 }
 
 // numbered is the i-th request of many, counted from 1.
@@ -82,7 +86,7 @@ func placeOne(ctx context.Context, client *http.Client, url string, what request
 		return "", err
 	}
 	var pause backoff.Backoff
-	key := uuid.NewString()
+	key := cmp.Or(what.key, uuid.NewString())
 	for try := 1; ; try++ {
 		id, err := send(ctx, client, url, key, body)
 		if !errors.Is(err, errBusy) || try == placeTries || !pause.Sleep(ctx) {
@@ -90,6 +94,9 @@ func placeOne(ctx context.Context, client *http.Client, url string, what request
 		}
 	}
 }
+
+// formNames turns the fields of a request into those of the page's form.
+var formNames = strings.NewReplacer("customerId", "the customer", "amountCents", "the amount")
 
 func send(ctx context.Context, client *http.Client, url, key string, body []byte) (id string, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url+"/orders", bytes.NewReader(body))
@@ -114,7 +121,7 @@ func send(ctx context.Context, client *http.Client, url, key string, body []byte
 	case http.StatusBadRequest:
 		var problem struct{ Detail string }
 		if err := json.Unmarshal(answer, &problem); err == nil {
-			return "", &page.Refusal{Detail: problem.Detail}
+			return "", &page.Refusal{Detail: formNames.Replace(problem.Detail)}
 		}
 	}
 	err = fmt.Errorf("the order service answered %s: %s", response.Status, answer)
@@ -124,13 +131,13 @@ func send(ctx context.Context, client *http.Client, url, key string, body []byte
 	return "", err
 }
 
-// placeForPage is page.Config.Place. Of many orders, each is another customer's.
-func (s *shop) placeForPage(ctx context.Context, n int, customer string, amountCents int64) (id string, err error) {
-	what := numbered
-	if n == 1 {
-		what = func(int) request { return request{CustomerID: customer, AmountCents: amountCents} }
-	}
-	ids, err := place(ctx, s.url(), n, what)
+// placeForPage is page.Config.Place. Equal requests lead to equal keys, so the order service
+// places their orders once.
+func (s *shop) placeForPage(ctx context.Context, r page.Request) (id string, err error) {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%#v", r))
+	ids, err := place(ctx, s.url(), r.Orders, func(i int) request {
+		return request{CustomerID: r.Customer, AmountCents: r.AmountCents, key: fmt.Sprintf("%x-%d", sum[:16], i)}
+	})
 	if err != nil {
 		return "", err
 	}

@@ -75,7 +75,6 @@ func licences() []licence {
 	var all []licence
 	for _, l := range []licence{
 		{ID: "htmx", Name: "htmx"},
-		{ID: "htmx-sse", Name: "htmx, extension for server-sent events"},
 		{ID: "inter", Name: "Inter, typeface"},
 	} {
 		l.Text = string(assets["vendor/"+l.ID+".LICENSE"])

@@ -227,7 +227,7 @@ var (
 func (d *drawing) database(x, y, w int, v *View) {
 	d.Frame = box{X: x, Y: y, W: w, H: frameHeight, Title: v.Database, Note: "one transaction", Time: "time-commit"}
 	d.Boxes = append(d.Boxes,
-		box{X: x + 10, Y: y + 36, W: w - 20, H: 50, Title: "Orders", Figure: "placed", Kind: "plain"},
+		box{X: x + 10, Y: y + 36, W: w - 20, H: 50, Title: "Orders", Figure: "placed", Part: "database", Kind: "plain"},
 		box{X: x + 10, Y: y + 96, W: w - 20, H: 50, Title: "Message table", Figure: "waiting", Part: "log", Kind: "ours"},
 	)
 }

@@ -17,22 +17,25 @@ type figures struct {
 	State map[string]string `json:"state"`
 }
 
-func (v *View) figures(running *trial) figures {
+func (v *View) figures(experimenting bool) figures {
 	f := figures{
 		Text: map[string]string{
 			"placed":  number(v.Orders),
 			"commits": number(v.Commits),
-			"waiting": number(v.Waiting) + " waiting",
+			"waiting": number(v.Outbox.Waiting) + " waiting",
 			"taken":   number(v.Taken),
 			"sent":    number(v.Sent),
 			"relay":   v.Relay.text(),
 			"verdict": v.Verdict(),
 			"broker":  v.Broker,
+			"letters": plural(v.deadLetters(), "dead letter"),
 		},
 		State: map[string]string{
 			"relay":      v.Relay.state(),
 			"broker":     "up",
+			"database":   "",
 			"log":        "",
+			"letters":    "",
 			"verdict":    "moving",
 			"experiment": "",
 		},
@@ -40,13 +43,14 @@ func (v *View) figures(running *trial) figures {
 	if v.Away {
 		f.State["broker"], f.Text["broker"] = "away", "does not answer"
 	}
-	if v.Waiting > 0 {
-		f.State["log"] = "waiting"
+	f.outbox(v)
+	if v.deadLetters() > 0 {
+		f.State["letters"] = "dead"
 	}
 	if v.settled() {
 		f.State["verdict"] = "settled"
 	}
-	if running != nil {
+	if experimenting {
 		f.State["experiment"] = "running"
 	}
 	f.newest(v)
@@ -54,6 +58,21 @@ func (v *View) figures(running *trial) figures {
 		f.service(&v.Services[i])
 	}
 	return f
+}
+
+// outbox shows the database, and a pause at the relay that obeys it.
+func (f *figures) outbox(v *View) {
+	switch o := v.Outbox; {
+	case v.DatabaseAway:
+		f.State["database"], f.State["log"], f.Text["waiting"] = "away", "away", "does not answer"
+	case o.Failed > 0:
+		f.State["log"], f.Text["waiting"] = "failed", number(o.Failed)+" failed, "+f.Text["waiting"]
+	case o.Waiting > 0:
+		f.State["log"] = "waiting"
+	}
+	if v.Outbox.Paused && v.Relay.PID != 0 {
+		f.State["relay"], f.Text["relay"] = "held", "route is paused"
+	}
 }
 
 // newest are the times of the newest order.
@@ -133,40 +152,6 @@ func (r Relay) text() string {
 		return "waits for the broker"
 	}
 	return "process " + strconv.Itoa(r.PID)
-}
-
-// settled reports whether everything that was ordered has reached everybody.
-func (v *View) settled() bool {
-	for _, s := range v.Services {
-		if s.Total != v.Orders || s.Waiting > 0 {
-			return false
-		}
-	}
-	return v.Waiting == 0
-}
-
-// Verdict is what the totals say, in a sentence.
-func (v *View) Verdict() string {
-	if v.Orders == 0 {
-		return "No order yet."
-	}
-	least, most := v.Orders, 0
-	for _, s := range v.Services {
-		least, most = min(least, s.Total), max(most, s.Total)
-	}
-	everybody := "all " + words(len(v.Services)) + " services"
-	if v.Plain {
-		everybody = "fulfilment"
-	}
-	switch {
-	case most > v.Orders:
-		return fmt.Sprintf("%s more than ordered: something took effect twice.", number(most-v.Orders))
-	case v.settled():
-		return fmt.Sprintf("Nothing is lost: %s in %s, each once.", plural(v.Orders, "order"), everybody)
-	case least == v.Orders:
-		return fmt.Sprintf("%s in %s; copies are still on their way.", plural(v.Orders, "order"), everybody)
-	}
-	return fmt.Sprintf("%s of %s have reached %s; the rest is on its way.", number(least), plural(v.Orders, "order"), everybody)
 }
 
 func words(n int) string {

@@ -10,6 +10,7 @@ import (
 func TestMoney(t *testing.T) {
 	for text, cents := range map[string]int64{
 		"49.99": 4999, "5": 500, " 5,5 ": 550, "0.01": 1, "1000000": 100_000_000, ".5": 50, "7.": 700,
+		"1,234.56": 123_456, "1,234": 123_400, "12,345,678.9": 1_234_567_890, "0,123": -1, "1,23.45": -1, "1.234,56": -1,
 		"": -1, "0": -1, "-5": -1, "+5": -1, "1.234": -1, "x": -1, "1e3": -1, "1.2.3": -1, "99999999999999999999": -1, "5.-1": -1, "0x10": -1, "1_000": -1,
 	} {
 		got, err := parseMoney(text)
@@ -38,20 +39,31 @@ func TestSince(t *testing.T) {
 }
 
 func TestVerdict(t *testing.T) {
-	of := func(orders, waiting int, totals ...int) *View {
-		v := &View{Orders: orders, Waiting: waiting}
+	of := func(orders int, o Outbox, totals ...int) *View {
+		v := &View{Orders: orders, Outbox: o}
 		for _, n := range totals {
 			v.Services = append(v.Services, Service{Total: n})
 		}
 		return v
 	}
+	queued, ordering, away := of(3, Outbox{}, 3, 1), of(4, Outbox{}, 3, 3), of(2, Outbox{}, 2, 2)
+	queued.Services[1].Waiting, ordering.Ordering, away.Database, away.DatabaseAway = 2, true, "MySQL", true
+	const in, moving = "In all two services: ", " More messages are on their way."
 	for want, v := range map[string]*View{
-		"No order yet.": of(0, 0, 0, 0),
-		"Nothing is lost: 2 orders in all two services, each once.":                of(2, 0, 2, 2),
-		"1 of 2 orders have reached all two services; the rest is on its way.":     of(2, 0, 2, 1),
-		"2 orders in all two services; copies are still on their way.":             of(2, 1, 2, 2),
-		"1 more than ordered: something took effect twice.":                        of(2, 0, 3, 2),
-		"0 of 1,000 orders have reached all two services; the rest is on its way.": of(1000, 1000, 0, 0),
+		"No order yet.": of(0, Outbox{}, 0, 0),
+		"Nothing is lost: 2 orders in all two services, each once.":                               of(2, Outbox{}, 2, 2),
+		"1 more than ordered: something took effect twice.":                                       of(2, Outbox{}, 3, 2),
+		"MySQL does not answer, so no order can be placed. The numbers are from its last answer.": away,
+
+		in + "0 of 1,000 orders." + moving:                                      of(1000, Outbox{Waiting: 1000}, 0, 0),
+		in + "2 of 2 orders." + moving:                                          of(2, Outbox{Waiting: 1}, 2, 2),
+		in + "1 of 3 orders." + moving:                                          queued,
+		in + "3 of 4 orders." + moving:                                          ordering,
+		in + "1 of 2 orders. No message waits in the outbox or in a queue.":     of(2, Outbox{}, 2, 1),
+		in + "1 of 2 orders. An operator discarded 1 message.":                  of(2, Outbox{Discarded: 1}, 1, 1),
+		in + "0 of 3 orders. The route is paused, with 3 messages waiting.":     of(3, Outbox{Paused: true, Waiting: 3}, 0, 0),
+		in + "0 of 1 order. 1 message failed, with 2 blocked behind.":           of(1, Outbox{Failed: 1, Blocked: 2, Waiting: 2}, 0, 0),
+		in + "0 of 2 orders. 1 message failed, with 2 blocked behind." + moving: of(2, Outbox{Failed: 1, Blocked: 2, Waiting: 3}, 0, 0),
 	} {
 		if got := v.Verdict(); got != want {
 			t.Errorf("got %q, want %q", got, want)

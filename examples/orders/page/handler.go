@@ -3,24 +3,17 @@ package page
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/postrider/postrider/examples/orders/web"
 )
 
 const (
-	// maxForm is how many bytes a form may have.
-	maxForm = 16 << 10
-	// maxPlacing is how many requests may place orders at the same time.
-	maxPlacing = 4
-	// maxAtOnce is how many orders one request may place.
-	maxAtOnce = 100
-	// maxQuery is how many bytes a search may have.
+	// maxQuery is how many characters a search may have.
 	maxQuery = 200
 	// writeTimeout is how long a viewer may take for one frame.
 	writeTimeout = 10 * time.Second
@@ -33,9 +26,6 @@ const (
 // written into the page itself.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-// defaultForm is what the form for a new order contains at first.
-var defaultForm = form{Customer: "ada", Amount: "49.99"}
-
 // Handler answers everything that belongs to the page: / and what is named
 // here. Whatever is posted must come from the page itself.
 func (p *Page) Handler() http.Handler {
@@ -46,6 +36,10 @@ func (p *Page) Handler() http.Handler {
 	mux.Handle("/experiments/{name}", web.Methods{http.MethodPost: p.experiment})
 	if p.config.Search != nil {
 		mux.Handle("/find", web.Methods{http.MethodGet: p.find})
+	}
+	if p.config.DeadLetters != nil {
+		mux.Handle("/dead-letters", web.Methods{http.MethodGet: p.listDeadLetters})
+		mux.Handle("/dead-letters/clear", web.Methods{http.MethodPost: p.clearDeadLetters})
 	}
 	mux.Handle("/licences", web.Methods{http.MethodGet: p.licences})
 	mux.Handle("/assets/{version}/{name...}", web.Methods{http.MethodGet: serveAsset})
@@ -102,86 +96,26 @@ func (p *Page) licences(w http.ResponseWriter, r *http.Request) {
 // runs no scripts and needs a whole one.
 func partial(r *http.Request) bool { return r.Header.Get("HX-Request") == "true" }
 
-// place places one order, or many.
-func (p *Page) place(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-	if err := r.ParseForm(); err != nil {
-		(&web.Problem{Status: http.StatusBadRequest, Detail: "the form cannot be read, or is too large"}).ServeHTTP(w, r)
-		return
-	}
-	entered := form{Customer: r.PostForm.Get("customer"), Amount: r.PostForm.Get("amount")}
-	answer, status := p.tryPlacing(r.Context(), r.PostForm.Get("orders"), entered)
-	if partial(r) {
-		p.show(w, r, status, "placed", answer)
-		return
-	}
-	d := p.data()
-	d.Form, d.Placed = entered, answer
-	p.show(w, r, status, "page.html", d)
-}
-
-func (p *Page) tryPlacing(ctx context.Context, orders string, entered form) (placed, int) {
-	n, err := strconv.Atoi(orders)
-	if err != nil || n < 1 || n > maxAtOnce {
-		return placed{Error: fmt.Sprintf("the number of orders must be from 1 to %d.", maxAtOnce)}, http.StatusBadRequest
-	}
-	cents, err := parseMoney(entered.Amount)
-	if err != nil {
-		return placed{Error: err.Error() + "."}, http.StatusBadRequest
-	}
-	select {
-	case p.placer <- struct{}{}:
-		defer func() { <-p.placer }()
-	default:
-		return placed{Error: "others are placing orders just now; try again."}, http.StatusServiceUnavailable
-	}
-	begin := time.Now()
-	id, err := p.config.Place(ctx, n, entered.Customer, cents)
-	if refusal, ok := errors.AsType[*Refusal](err); ok {
-		return placed{Error: refusal.Detail + "."}, http.StatusBadRequest
-	}
-	if err != nil {
-		p.log.ErrorContext(ctx, "orders could not be placed", "orders", n, "error", err)
-		return placed{Error: "the order service did not take it; the log says why."}, http.StatusBadGateway
-	}
-	if n == 1 {
-		return placed{Text: "Placed, and committed with its event:", ID: id}, http.StatusOK
-	}
-	return placed{Text: fmt.Sprintf("%d orders placed over HTTP in %d ms.", n, time.Since(begin).Milliseconds())}, http.StatusOK
-}
-
-// parseMoney reads an amount such as 49.99 or 5 as cents.
-func parseMoney(text string) (int64, error) {
-	text = strings.ReplaceAll(strings.TrimSpace(text), ",", ".")
-	whole, fraction, _ := strings.Cut(text, ".")
-	cents, err := strconv.ParseInt(whole+(fraction + "00")[:2], 10, 64)
-	if err != nil || len(fraction) > 2 || cents <= 0 || strings.ContainsAny(text, "+-") {
-		return 0, errors.New("the amount must be a number such as 49.99")
-	}
-	return cents, nil
-}
-
-// experiment starts one.
+// experiment starts one, unless another is running. The stream, or the next page, tells everybody which runs.
 func (p *Page) experiment(w http.ResponseWriter, r *http.Request) {
 	index, known, busy, closed := p.lab.claim(r.PathValue("name"))
 	if !known {
 		web.NotFound(w, r)
 		return
 	}
-	if busy != "" || closed {
-		detail := "the demo is stopping."
-		if busy != "" {
-			detail = "“" + busy + "” is running. One at a time, please; it ends by itself."
-		}
-		p.show(w, r, http.StatusConflict, "outcome", trial{Text: detail, Bad: true})
-		return
+	if busy == "" && !closed {
+		p.lab.starts <- index
 	}
-	p.lab.starts <- index
-	if partial(r) {
-		w.WriteHeader(http.StatusNoContent) // the stream tells everybody
-		return
+	switch {
+	case closed:
+		(&web.Problem{Status: http.StatusConflict, Detail: "the demo is stopping"}).ServeHTTP(w, r)
+	case !partial(r):
+		http.Redirect(w, r, "/#lab-title", http.StatusSeeOther)
+	case busy != "":
+		(&web.Problem{Status: http.StatusConflict, Detail: "“" + busy + "” is running"}).ServeHTTP(w, r)
+	default:
+		w.WriteHeader(http.StatusNoContent)
 	}
-	http.Redirect(w, r, "/#lab-title", http.StatusSeeOther)
 }
 
 // find searches.
@@ -194,7 +128,7 @@ func (p *Page) search(ctx context.Context, query string) found {
 	if query == "" {
 		return found{}
 	}
-	if len(query) > maxQuery {
+	if utf8.RuneCountInString(query) > maxQuery {
 		return found{Query: query, Error: fmt.Sprintf("A search has at most %d characters.", maxQuery)}
 	}
 	hits, total, err := p.config.Search(ctx, query)
@@ -229,9 +163,6 @@ func (p *Page) events(w http.ResponseWriter, r *http.Request) {
 		}
 		_, err := w.Write(frame)
 		return err == nil && stream.Flush() == nil
-	}
-	if !write([]byte("retry: 1000\n\n")) {
-		return
 	}
 	beat := time.NewTicker(heartbeat)
 	defer beat.Stop()

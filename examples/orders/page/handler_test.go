@@ -39,7 +39,7 @@ func TestAssets(t *testing.T) {
 	_, body := get(t, server.URL+"/")
 	for name, kind := range map[string]string{
 		"page.css": "text/css", "page.js": "text/javascript", "icon.svg": "image/svg+xml",
-		"vendor/htmx.min.js": "text/javascript", "vendor/htmx-sse.min.js": "text/javascript", "vendor/inter-latin.woff2": "font/woff2",
+		"vendor/htmx.min.js": "text/javascript", "vendor/inter-latin.woff2": "font/woff2",
 	} {
 		path, err := asset(name)
 		if err != nil {
@@ -156,6 +156,9 @@ func TestExperiments(t *testing.T) {
 	viewer.await("experiment-good", "half way")
 	if status, body := post("bad", htmx); status != http.StatusConflict || !strings.Contains(body, "“Good” is running") {
 		t.Errorf("a second one: %d %s", status, body)
+	}
+	if status, body := post("bad", nil); status != http.StatusSeeOther { // to the page, which shows what runs
+		t.Errorf("a second one without scripts: %d %s", status, body)
 	}
 	close(release)
 	viewer.await("experiment-good", "as &lt;expected&gt;")

@@ -13,6 +13,8 @@ type Experiment struct {
 	Title string // what its button says: "Kill the relay"
 	// Expect says what will be seen.
 	Expect string
+	// Dashboard is the dashboard's page that shows the fault, such as "/dashboard/failures". Empty: none does.
+	Dashboard string
 	// Run does it: it breaks something, tells how it goes with say, puts
 	// everything back, also when ctx ends, and returns how it ended. An error
 	// means that it did not end as expected.
@@ -36,12 +38,13 @@ type lab struct {
 	mu      sync.Mutex
 	trials  []trial
 	running int // -1: none
+	latest  int // the one that runs or ran last; -1: none
 	closed  bool
 	changed chan struct{}
 }
 
 func newLab(experiments []Experiment) *lab {
-	l := &lab{starts: make(chan int, 1), running: -1, changed: make(chan struct{})}
+	l := &lab{starts: make(chan int, 1), running: -1, latest: -1, changed: make(chan struct{})}
 	for _, e := range experiments {
 		l.trials = append(l.trials, trial{Experiment: e})
 	}
@@ -63,7 +66,7 @@ func (l *lab) claim(name string) (index int, found bool, busy string, closed boo
 		if l.closed {
 			return 0, true, "", true
 		}
-		l.running = i
+		l.running, l.latest = i, i
 		l.trials[i].Running, l.trials[i].Text, l.trials[i].Bad = true, "", false
 		l.change()
 		return i, true, "", false
@@ -86,15 +89,15 @@ func (l *lab) run(ctx context.Context, index int) {
 	})
 }
 
-// all are the experiments as they stand, and the one that is running, or nil.
-func (l *lab) all() (trials []trial, running *trial) {
+// all are the experiments as they stand, and the one that runs or ran last.
+func (l *lab) all() (trials []trial, latest trial) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	trials = append(trials, l.trials...)
-	if l.running >= 0 {
-		running = &trials[l.running]
+	if l.latest >= 0 {
+		latest = trials[l.latest]
 	}
-	return trials, running
+	return trials, latest
 }
 
 // close takes no more experiments.

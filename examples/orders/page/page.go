@@ -26,12 +26,14 @@ type Source interface {
 type Config struct {
 	// Source is what is shown. Required.
 	Source Source
-	// Place places n orders as a client of the shop does, and returns the id of
+	// Place places orders as a client of the shop does, and returns the id of
 	// the last one. A *Refusal says what was wrong with the request. Required.
-	Place func(ctx context.Context, n int, customer string, amountCents int64) (id string, err error)
+	Place func(ctx context.Context, r Request) (id string, err error)
 	// Search finds orders, and says how many there are besides those that it
 	// returns. nil: the page has no search.
 	Search func(ctx context.Context, query string) (hits []Hit, total int, err error)
+	// DeadLetters lets visitors see and delete them. nil: the page only counts them.
+	DeadLetters DeadLetters
 	// Experiments are the buttons that break things, in order.
 	Experiments []Experiment
 	// Logger gets what viewers must not see. Default: slog.Default.

@@ -2,6 +2,7 @@ package page
 
 import (
 	"bytes"
+	"crypto/rand"
 	"embed"
 	"fmt"
 	"html/template"
@@ -16,6 +17,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"asset":  asset,
 	"money":  money,
 	"plural": plural,
+	"random": rand.Text,
 	"short":  short,
 	"since":  since,
 }).ParseFS(templateFiles, "templates/*.html"))
@@ -31,14 +33,17 @@ func short(id string) string {
 
 // data is what the whole page is rendered from.
 type data struct {
-	View     View
-	figures  figures
-	Trials   []trial
-	Searches bool
-	Form     form
-	Placed   placed
-	Query    string
-	Found    found
+	View    View
+	figures figures
+	Trials  []trial
+	Latest  trial // the one that runs or ran last
+	// ListsDead and Searches say which parts the page has.
+	ListsDead bool
+	Searches  bool
+	Form      form
+	Placed    placed
+	Query     string
+	Found     found
 }
 
 // form is what the fields for a new order contain.
@@ -99,8 +104,11 @@ func (d data) Draw(what drawing) drawn { return drawn{what, d} }
 // data collects what the page shows now.
 func (p *Page) data() data {
 	view := p.config.Source.View()
-	trials, running := p.lab.all()
-	return data{View: view, figures: view.figures(running), Trials: trials, Searches: p.config.Search != nil}
+	trials, latest := p.lab.all()
+	return data{
+		View: view, figures: view.figures(latest.Running), Trials: trials, Latest: latest,
+		ListsDead: p.config.DeadLetters != nil, Searches: p.config.Search != nil,
+	}
 }
 
 // render renders everything that changes while somebody watches.
@@ -121,6 +129,7 @@ func (d data) render() ([]happening, error) {
 	if d.View.Analytics != nil {
 		add("analytics", "analytics", d.View.Analytics)
 	}
+	add("experiment", "outcome", d.Latest)
 	for _, t := range d.Trials {
 		add("experiment-"+t.Name, "outcome", t)
 	}

@@ -49,7 +49,8 @@ func (s *stage) change(do func()) {
 	s.changed = make(chan struct{})
 }
 
-func (s *stage) place(_ context.Context, n int, customer string, amountCents int64) (string, error) {
+func (s *stage) place(_ context.Context, r Request) (string, error) {
+	customer := r.Customer
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch customer {

@@ -14,13 +14,16 @@ type View struct {
 	Database, Broker string
 	// Orders is how many the database has.
 	Orders int
+	// Ordering: orders were committed while the numbers were read.
+	Ordering bool
+	// DatabaseAway: the database does not answer. Orders and Outbox are from its last answer.
+	DatabaseAway bool
 	// Commits, Taken and Sent are how many messages have passed since the
 	// start: into the log, from it to the relay, and from there to the broker,
 	// repeats included.
 	Commits, Taken, Sent int
-	// Waiting is how many messages in the log the broker has not acknowledged.
-	Waiting int
-	Relay   Relay
+	Outbox               Outbox
+	Relay                Relay
 	// Away: the broker does not answer.
 	Away     bool
 	Services []Service
@@ -30,6 +33,15 @@ type View struct {
 	Analytics *Analytics // nil: nobody counts
 	// Complete is how many orders of this run have reached everybody.
 	Complete int
+}
+
+// Outbox is what the outbox has for the relay's route.
+type Outbox struct {
+	Paused bool
+	// Waiting is how many messages are still to be sent. Blocked is how many of them wait behind a
+	// failed one.
+	Waiting, Blocked  int
+	Failed, Discarded int
 }
 
 // Relay is the relay's process.
@@ -67,6 +79,8 @@ type Order struct {
 	ID          string
 	Customer    string
 	AmountCents int64
+	// Stopped is "failed" or "discarded" if that is the state of its message.
+	Stopped     string
 	Taken, Sent time.Duration
 	Services    []Passing // in the order of View.Services
 }

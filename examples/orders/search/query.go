@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -34,47 +35,66 @@ const MaxShown = 1000
 // searchTimeout bounds a search.
 const searchTimeout = 5 * time.Second
 
-// selectMatches ranks by what matches: the order's id, the whole customer, the amount, and last the
-// customer's words. Among equals, FTS5's rank puts the customer with the fewest other words first.
-const selectMatches = `
-WITH matches (number, weight, rank) AS (
+// wholeMatches ranks by what matches: the order's id, the whole customer, the amount, and last the
+// customer's words.
+const wholeMatches = `
 	SELECT number, 8, 0 FROM orders WHERE id = :id
 	UNION ALL
 	SELECT number, 4, 0 FROM orders WHERE customer IN (:text, :trimmed)
 	UNION ALL
 	SELECT number, 2, 0 FROM orders WHERE amount_cents = :cents
 	UNION ALL
-	SELECT rowid, 1, rank FROM words WHERE words MATCH :tokens
-)
+	SELECT rowid, 1, rank FROM words WHERE words MATCH :tokens`
+
+// partialMatches finds the end of an id, its beginning, and the beginning of the customer's last word.
+const partialMatches = `
+	SELECT number, 4, 0 FROM orders WHERE length(:part) = 8 AND substr(id, -8) = :part
+	UNION ALL
+	SELECT number, 2, 0 FROM orders WHERE id >= :part AND id < :part || 'g'
+	UNION ALL
+	SELECT rowid, 1, rank FROM words WHERE words MATCH :tokens || '*'`
+
+// selectBest takes one of these. Among equals, FTS5's rank puts the customer with the fewest other words first.
+const selectBest = `
+WITH matches (number, weight, rank) AS (%s)
 SELECT id, customer, amount_cents, created_at, count(*) OVER ()
 FROM matches JOIN orders USING (number)
 GROUP BY number
 ORDER BY sum(weight) DESC, min(rank), created_at DESC, id
 LIMIT :limit`
 
+// partOfID matches what may be one. The demo's page shows an id as "…" and its last eight digits.
+var partOfID = regexp.MustCompile(`^[0-9a-f][0-9a-f-]{3,}$`)
+
 // noTokens is the empty phrase, which matches nothing. An empty query would be a syntax error.
 const noTokens = `""`
 
 // Search finds orders by their id, by the customer's id (as a whole, or all of
 // its words that are given, in any order and case), and by the amount (4999, or
-// 49.99), and returns at most limit of them. There is no query language: every
+// 49.99), and returns at most limit of them. If none matches, it takes the text
+// for the beginning of an id or a word, or for an id's last eight digits. There is no query language: every
 // text can be searched for, and is searched for as it is.
 func (s *Service) Search(ctx context.Context, text string, limit int) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	result, err := s.query(ctx, text, limit)
+	result, err := s.query(ctx, wholeMatches, text, limit)
+	if err == nil && result.Total == 0 {
+		result, err = s.query(ctx, partialMatches, text, limit)
+	}
 	if err != nil {
 		return Result{}, fmt.Errorf("search: %w", err)
 	}
 	return result, nil
 }
 
-func (s *Service) query(ctx context.Context, text string, limit int) (Result, error) {
+func (s *Service) query(ctx context.Context, matches, text string, limit int) (Result, error) {
 	trimmed := strings.TrimSpace(text)
 	id, err := uuid.Parse(trimmed)
 	isID := err == nil
 	cents, isAmount := parseAmount(trimmed)
-	rows, err := s.reader.QueryContext(ctx, selectMatches,
+	part := strings.ToLower(strings.TrimPrefix(trimmed, "…"))
+	rows, err := s.reader.QueryContext(ctx, fmt.Sprintf(selectBest, matches),
+		sql.Named("part", sql.NullString{String: part, Valid: partOfID.MatchString(part)}),
 		sql.Named("id", sql.NullString{String: id.String(), Valid: isID}),
 		sql.Named("text", text),
 		sql.Named("trimmed", trimmed),
@@ -108,13 +128,13 @@ func (s *Service) Count() (uint64, error) {
 }
 
 // parseAmount reads cents (4999), or an amount with two digits after the point
-// (49.99).
+// (49.99, or 1,234.56).
 func parseAmount(text string) (cents int64, ok bool) {
 	if whole, fraction, found := strings.Cut(text, "."); found {
 		if len(fraction) != 2 || whole == "" {
 			return 0, false
 		}
-		text = whole + fraction
+		text = strings.ReplaceAll(whole, ",", "") + fraction
 	}
 	n, err := strconv.ParseUint(text, 10, 63)
 	return int64(n), err == nil

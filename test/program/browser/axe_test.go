@@ -63,7 +63,7 @@ func TestAccessibility(t *testing.T) {
 	var meanwhile []string
 	if testsize.Full() {
 		experiment = "poison" // it also shows dead letters
-		meanwhile = []string{`document.querySelectorAll(".lab button[aria-disabled=true]").length === 5`}
+		meanwhile = []string{`document.querySelectorAll(".lab button[aria-disabled=true]").length === 6`}
 	}
 	for _, dark := range []bool{false, true}[:testsize.Pick(1, 2)] {
 		b.see(look{width: 1280, height: 900, dark: dark})
@@ -94,8 +94,8 @@ func TestKeyboard(t *testing.T) {
 		reached = append(reached, at)
 	}
 	want := []string{
-		"Skip to placing an order", "customer", "amount", "Place an order", "Place 100 orders",
-		"Kill the relay", "Cut off the broker", "Stop the mail server", "Deliver a message twice", "Poison a message",
+		"Skip to placing an order", "Dashboard", "the dashboard", "customer", "amount", "Place an order", "Place 100 orders",
+		"Fail a message", "Kill the relay", "Cut off the broker", "Stop the mail server", "Deliver a message twice", "Poison a message",
 		"The picture as a table", "Order", "q", "Search", "Licences",
 	}
 	if strings.Join(reached, "|") != strings.Join(want, "|") {

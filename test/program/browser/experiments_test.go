@@ -183,7 +183,7 @@ func TestOneExperimentAtATime(t *testing.T) {
 	defer end()
 	run := func(context.Context, func(string)) (string, error) { <-running.Done(); return "Over.", nil }
 	p, err := page.New(page.Config{
-		Source: stillShop{}, Place: func(context.Context, int, string, int64) (string, error) { return "", nil },
+		Source: stillShop{}, Place: func(context.Context, page.Request) (string, error) { return "", nil },
 		Experiments: []page.Experiment{{Name: "first", Title: "First", Run: run}, {Name: "second", Title: "Second", Run: run}},
 	})
 	if err != nil {
@@ -202,14 +202,16 @@ func TestOneExperimentAtATime(t *testing.T) {
 	})
 	s := &shop{url: server.URL}
 	b, other := s.open(t, desktop), s.open(t, desktop)
-	other.expect("409")
 	b.press(`form[action="/experiments/first"] button`)
 	other.await(`document.querySelectorAll(".lab button[aria-disabled=true]").length === 2`)
 	other.press(`form[action="/experiments/second"] button`)
-	other.await(`document.querySelector("#outcome-second").innerText.includes("“First” is running. One at a time, please")`)
+	other.await(`!document.querySelector(".htmx-request")`)
 	end()
 	b.await(`document.querySelector("#outcome-first .good") !== null`)
 	other.await(`document.querySelectorAll(".lab button[aria-disabled=true]").length === 0`)
+	if got := other.text("#outcome-second"); got != "" {
+		t.Errorf("the button that had to wait says %q", got)
+	}
 }
 
 func TestPoisonInThePlainShop(t *testing.T) {

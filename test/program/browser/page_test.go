@@ -144,7 +144,7 @@ func TestWrongForms(t *testing.T) {
 		{"ada", "free", "the amount must be a number"},
 		{"ada", "0", "the amount must be a number"},
 		{"ada", "1.234", "the amount must be a number"},
-		{" ", "5", "customerId must not be empty"},
+		{" ", "5", "the customer must not be empty"},
 	} {
 		b.fill("#customer", c.customer)
 		b.fill("#amount", c.amount)
@@ -204,7 +204,7 @@ func (b *tab) seesFaultsWithTheRelay() {
 		const relay = [...document.querySelectorAll('.drawing [data-part="relay"]')].find(box => box.getClientRects().length);
 		relay.scrollIntoView({block: "center", behavior: "instant"});
 		const boxes = [...document.querySelectorAll(".lab button")].map(button => button.getBoundingClientRect());
-		return boxes.length === 5 && boxes.every(box => box.top >= 0 && box.bottom <= innerHeight);
+		return boxes.length === 6 && boxes.every(box => box.top >= 0 && box.bottom <= innerHeight);
 	})()`
 	for name, l := range map[string]look{"desktop": laptop, "tablet": {width: 820, height: 800}, "phone": phone} {
 		b.see(l)

@@ -4,7 +4,7 @@
 //
 // It is the demo's own view of things, put together from outside: no service
 // knows of it, and what it counts says nothing about what is stored. Totals
-// come from the services' own data.
+// come from the services' own data, and the states of messages from the outbox.
 package journal
 
 import (
@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/examples/orders/event"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/outbox"
 )
@@ -26,8 +27,12 @@ type Order struct {
 	Committed   time.Time
 	Taken       time.Time // the relay began to publish its event, for the first time
 	Sent        time.Time // the broker acknowledged it, for the first time
+	Accepted    []string  // the types of its events, in the order in which the broker acknowledged them
 	Visits      []Visit   // one for each service, in the order of New's names
 }
+
+// Event is a message about an order. Only the first, which announces the order, has times and visits.
+type Event struct{ Order, Type string }
 
 // Visit is what one service did with one order.
 type Visit struct {
@@ -48,7 +53,6 @@ type Counts struct {
 	Committed int // orders
 	Taken     int // publishes begun, repeats included
 	Sent      int // publishes acknowledged, repeats included
-	Waiting   int // orders committed whose event was not acknowledged yet
 	Open      int // orders committed that some service is not done with
 	Services  []ServiceCounts
 }
@@ -56,7 +60,7 @@ type Counts struct {
 // ServiceCounts are one service's.
 type ServiceCounts struct {
 	Deliveries int // of whatever message
-	Done       int // orders
+	Handled    int // deliveries that ended well
 	Repeats    int
 	Refusals   int
 }
@@ -119,43 +123,37 @@ func (j *Journal) Committed(id, customer string, amountCents int64) {
 		o.Customer, o.AmountCents, o.Committed = customer, amountCents, now
 		j.order = append(j.order, o)
 		j.counts.Committed++
-		// The rest can be faster than this note.
-		if o.Sent.IsZero() {
-			j.counts.Waiting++
-		}
 		j.counts.Open++
-		j.check(o)
+		j.check(o) // the rest can be faster than this note
 		j.pass(Passage{Order: id, Hop: Commit})
 	})
 }
 
-// Taken notes that the relay began to publish the events of the orders.
-func (j *Journal) Taken(ids []string, at time.Time) {
+// Taken notes that the relay began to publish the events.
+func (j *Journal) Taken(events []Event, at time.Time) {
 	j.update(func(time.Time) {
-		for _, id := range ids {
-			if o := j.get(id); o.Taken.IsZero() {
+		for _, e := range events {
+			if o := j.get(e.Order); o.Taken.IsZero() && e.Type == event.TypeOrderCreated {
 				o.Taken = at
 			}
 			j.counts.Taken++
-			j.pass(Passage{Order: id, Hop: Take})
+			j.pass(Passage{Order: e.Order, Hop: Take})
 		}
 	})
 }
 
-// Sent notes that the broker acknowledged the events of the orders.
-func (j *Journal) Sent(ids []string, at time.Time) {
+// Sent notes that the broker acknowledged the events.
+func (j *Journal) Sent(events []Event, at time.Time) {
 	j.update(func(time.Time) {
-		for _, id := range ids {
-			o := j.get(id)
-			if o.Sent.IsZero() {
+		for _, e := range events {
+			o := j.get(e.Order)
+			o.Accepted = append(o.Accepted, e.Type)
+			if o.Sent.IsZero() && e.Type == event.TypeOrderCreated {
 				o.Sent = at
 				j.moves++
-				if !o.Committed.IsZero() {
-					j.counts.Waiting--
-				}
 			}
 			j.counts.Sent++
-			j.pass(Passage{Order: id, Hop: Send})
+			j.pass(Passage{Order: e.Order, Hop: Send})
 		}
 	})
 }
@@ -164,21 +162,22 @@ func (j *Journal) Sent(ids []string, at time.Time) {
 // journal sees its messages. An event's key is the order's id.
 func (j *Journal) Watch(service int, handle inbox.Handler) inbox.Handler {
 	return func(ctx context.Context, m outbox.Message) error {
-		j.began(service, m.Key)
+		e := Event{Order: m.Key, Type: m.Type}
+		j.began(service, e)
 		err := handle(ctx, m)
-		j.ended(service, m.Key, err)
+		j.ended(service, e, err)
 		return err
 	}
 }
 
-func (j *Journal) began(service int, id string) {
+func (j *Journal) began(service int, e Event) {
 	j.update(func(now time.Time) {
 		j.counts.Services[service].Deliveries++
-		j.pass(Passage{Order: id, Hop: Deliver, Service: service})
-		if id == "" {
+		j.pass(Passage{Order: e.Order, Hop: Deliver, Service: service})
+		if e.Type != event.TypeOrderCreated {
 			return
 		}
-		v := &j.get(id).Visits[service]
+		v := &j.get(e.Order).Visits[service]
 		v.Deliveries++
 		if v.Began.IsZero() {
 			v.Began = now
@@ -186,16 +185,18 @@ func (j *Journal) began(service int, id string) {
 	})
 }
 
-func (j *Journal) ended(service int, id string, err error) {
+func (j *Journal) ended(service int, e Event, err error) {
 	j.update(func(now time.Time) {
 		counts := &j.counts.Services[service]
 		if err != nil {
 			counts.Refusals++
+		} else {
+			counts.Handled++
 		}
-		if id == "" {
+		if e.Type != event.TypeOrderCreated {
 			return
 		}
-		o := j.get(id)
+		o := j.get(e.Order)
 		v := &o.Visits[service]
 		switch {
 		case err != nil:
@@ -205,7 +206,6 @@ func (j *Journal) ended(service int, id string, err error) {
 			counts.Repeats++
 		default:
 			v.Done = now
-			counts.Done++
 			j.moves++
 			if !o.Committed.IsZero() {
 				j.check(o)
@@ -292,7 +292,7 @@ func (j *Journal) Delays(service int) []time.Duration {
 
 func (o *Order) clone() Order {
 	c := *o
-	c.Visits = slices.Clone(o.Visits)
+	c.Accepted, c.Visits = slices.Clone(o.Accepted), slices.Clone(o.Visits)
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/examples/orders/event"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -15,9 +16,9 @@ func TestAnOrderOnItsWay(t *testing.T) {
 	j.Committed("a", "c1", 100)
 	first, second := j.Watch(0, succeed), j.Watch(1, succeed)
 	now := time.Now()
-	j.Taken([]string{"a"}, now)
-	j.Sent([]string{"a"}, now)
-	if c := j.Counts(); c.Committed != 1 || c.Taken != 1 || c.Sent != 1 || c.Waiting != 0 || c.Open != 1 {
+	j.Taken(created("a"), now)
+	j.Sent(created("a"), now)
+	if c := j.Counts(); c.Committed != 1 || c.Taken != 1 || c.Sent != 1 || c.Open != 1 {
 		t.Errorf("sent: %+v", c)
 	}
 	deliver(t, first, "a")
@@ -27,7 +28,7 @@ func TestAnOrderOnItsWay(t *testing.T) {
 	deliver(t, second, "a")
 	deliver(t, second, "a")
 	c := j.Counts()
-	if c.Open != 0 || c.Services[0].Done != 1 || c.Services[1] != (ServiceCounts{Deliveries: 2, Done: 1, Repeats: 1}) {
+	if c.Open != 0 || c.Services[0].Handled != 1 || c.Services[1] != (ServiceCounts{Deliveries: 2, Handled: 2, Repeats: 1}) {
 		t.Errorf("at the end: %+v", c)
 	}
 	if len(complete) != 1 || complete[0].ID != "a" {
@@ -45,10 +46,10 @@ func TestAnOrderOnItsWay(t *testing.T) {
 // Relay and services can be faster than the note of the commit.
 func TestANoteThatIsLate(t *testing.T) {
 	j := New(1, nil)
-	j.Sent([]string{"a"}, time.Now())
+	j.Sent(created("a"), time.Now())
 	deliver(t, j.Watch(0, succeed), "a")
 	j.Committed("a", "c1", 100)
-	if c := j.Counts(); c.Waiting != 0 || c.Open != 0 || c.Services[0].Done != 1 {
+	if c := j.Counts(); c.Open != 0 || c.Services[0].Handled != 1 {
 		t.Errorf("%+v", c)
 	}
 	if delays := j.Delays(0); len(delays) != 1 || delays[0] != 0 {
@@ -67,7 +68,7 @@ func TestStrangers(t *testing.T) {
 	}
 	<-changed
 	deliver(t, j.Watch(0, succeed), "earlier")
-	if c := j.Counts(); c.Open != 0 || c.Services[0] != (ServiceCounts{Deliveries: 2, Done: 1, Refusals: 1}) {
+	if c := j.Counts(); c.Open != 0 || c.Services[0] != (ServiceCounts{Deliveries: 2, Handled: 1, Refusals: 1}) {
 		t.Errorf("%+v", c)
 	}
 	if newest := j.Newest(5); len(newest) != 0 {
@@ -78,7 +79,7 @@ func TestStrangers(t *testing.T) {
 func TestVeryManyPassages(t *testing.T) {
 	j := New(1, nil)
 	for range 5 * maxPassages {
-		j.Taken([]string{"a"}, time.Now())
+		j.Taken(created("a"), time.Now())
 	}
 	passages, n := j.Passages(0)
 	if n != 5*maxPassages || len(passages) < maxPassages || len(passages) > 2*maxPassages {
@@ -89,11 +90,13 @@ func TestVeryManyPassages(t *testing.T) {
 	}
 }
 
+func created(order string) []Event { return []Event{{Order: order, Type: event.TypeOrderCreated}} }
+
 func succeed(context.Context, outbox.Message) error { return nil }
 
 func deliver(t *testing.T, handle func(context.Context, outbox.Message) error, key string) {
 	t.Helper()
-	if err := handle(t.Context(), outbox.Message{Key: key}); err != nil {
+	if err := handle(t.Context(), outbox.Message{Key: key, Type: event.TypeOrderCreated}); err != nil {
 		t.Error(err)
 	}
 }

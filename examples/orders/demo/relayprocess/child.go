@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
@@ -21,6 +22,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/examples/orders/database"
+	"github.com/postrider/postrider/examples/orders/demo/journal"
 	"github.com/postrider/postrider/examples/orders/event"
 	"github.com/postrider/postrider/examples/orders/fanout"
 	"github.com/postrider/postrider/outbox"
@@ -38,8 +40,8 @@ const owner = "demo"
 // Main is the child. It runs until its standard input ends, which happens also
 // when the parent is killed, or ctx ends.
 func Main(ctx context.Context, log *slog.Logger) error {
-	// A terminal's ctrl-C reaches the child too; the parent stops it in its turn.
-	signal.Ignore(os.Interrupt)
+	// A terminal's ctrl-C and hangup reach the child too; the parent stops it in its turn.
+	signal.Ignore(os.Interrupt, syscall.SIGHUP, syscall.SIGPIPE)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
@@ -73,8 +75,10 @@ func serve(ctx context.Context, s Settings, to *reporter, log *slog.Logger) (err
 	}
 	defer func() { err = errors.Join(err, end()) }()
 	r, err := db.NewRelay(relay.Config{
-		Owner:  owner,
-		Routes: []relay.Route{{Name: "orders", Topics: []string{event.Topic}, Publisher: &watched{publisher, to}}},
+		Owner: owner,
+		Routes: []relay.Route{{
+			Name: Route, Topics: []string{event.Topic}, To: config.Redact(s.To), Publisher: &watched{publisher, to},
+		}},
 		Logger: log,
 	})
 	if err != nil {
@@ -116,26 +120,21 @@ type watched struct {
 }
 
 func (w *watched) Publish(ctx context.Context, messages []outbox.Message) []outbox.Result {
-	keys := make([]string, len(messages))
+	events := make([]journal.Event, len(messages))
 	for i, m := range messages {
-		keys[i] = m.Key
+		events[i] = journal.Event{Order: m.Key, Type: m.Type}
 	}
-	w.to.say(report{Kind: taken, At: time.Now(), Keys: keys})
+	w.to.say(report{Kind: taken, At: time.Now(), Events: events})
 	results := w.Publisher.Publish(ctx, messages)
 	at := time.Now()
-	var good, bad []string
+	var accepted []journal.Event
 	for i, r := range results {
 		if r.Err == nil {
-			good = append(good, keys[i])
-		} else {
-			bad = append(bad, keys[i])
+			accepted = append(accepted, events[i])
 		}
 	}
-	if good != nil {
-		w.to.say(report{Kind: sent, At: at, Keys: good})
-	}
-	if bad != nil {
-		w.to.say(report{Kind: refused, At: at, Keys: bad})
+	if accepted != nil {
+		w.to.say(report{Kind: sent, At: at, Events: accepted})
 	}
 	return results
 }

@@ -15,15 +15,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/postrider/postrider/examples/orders/demo/journal"
 	"github.com/postrider/postrider/relay"
 )
 
 // Config is what a Process needs.
 type Config struct {
 	Settings
-	// Taken and Sent are called with the keys of the messages whose publish
+	// Taken and Sent are called with the messages whose publish
 	// began, or that the broker acknowledged. Required.
-	Taken, Sent func(keys []string, at time.Time)
+	Taken, Sent func(events []journal.Event, at time.Time)
 	// Changed is called when State has changed. Required.
 	Changed func()
 	// Logger reports children that end by themselves. Default: slog.Default.
@@ -187,9 +188,9 @@ func (p *Process) read(from io.Reader) (loose int) {
 		}
 		switch r.Kind {
 		case taken:
-			p.config.Taken(r.Keys, r.At)
+			p.config.Taken(r.Events, r.At)
 		case sent:
-			p.config.Sent(r.Keys, r.At)
+			p.config.Sent(r.Events, r.At)
 		case status:
 			loose = r.Status.Loose
 			p.set(func(s *State) { s.Status = *r.Status })

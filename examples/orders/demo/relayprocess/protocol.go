@@ -4,10 +4,17 @@
 // does, and tells its parent on its standard output what it publishes.
 package relayprocess
 
-import "time"
+import (
+	"time"
+
+	"github.com/postrider/postrider/examples/orders/demo/journal"
+)
 
 // Command is the hidden command of this program that Main belongs to.
 const Command = "demo-relay"
+
+// Route is the name of the relay's only route.
+const Route = "orders"
 
 // Variables of the child's environment. They are not arguments, because a
 // database's URL may have a password in it.
@@ -31,18 +38,17 @@ type Settings struct {
 type kind string
 
 const (
-	taken   kind = "taken"   // a publish of the messages begins
-	sent    kind = "sent"    // the broker acknowledged the messages
-	refused kind = "refused" // it did not
-	status  kind = "status"
+	taken  kind = "taken" // a publish of the messages begins
+	sent   kind = "sent"  // the broker acknowledged the messages
+	status kind = "status"
 )
 
 // report is one line of the child's.
 type report struct {
-	Kind   kind      `json:"kind"`
-	At     time.Time `json:"at"`
-	Keys   []string  `json:"keys,omitempty"` // of the messages
-	Status *Status   `json:"status,omitempty"`
+	Kind   kind            `json:"kind"`
+	At     time.Time       `json:"at"`
+	Events []journal.Event `json:"events,omitempty"`
+	Status *Status         `json:"status,omitempty"`
 }
 
 // Status is how the relay is.

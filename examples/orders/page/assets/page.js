@@ -1,6 +1,5 @@
-// What changes on the page comes as server-sent events. htmx puts the pieces of
-// HTML in their places; this adds the figures, and the dots that show messages
-// on their way.
+// What changes on the page comes as server-sent events: pieces of HTML, figures,
+// and the hops that dots show. htmx sends the forms.
 (() => {
   "use strict";
 
@@ -17,16 +16,56 @@
   };
   setLive(false);
 
-  const known = new WeakSet();
-  document.body.addEventListener("htmx:sseOpen", (event) => {
-    const source = event.detail.source;
-    setLive(true);
-    if (known.has(source)) return;
-    known.add(source);
+  let source, retry;
+
+  // A hidden tab gives its connection back, because browsers allow only six for each server.
+  function connect() {
+    source?.close();
+    clearTimeout(retry);
+    if (document.hidden) return;
+    source = new EventSource("/events");
+    source.onopen = () => setLive(true);
+    source.onerror = () => {
+      setLive(false);
+      retry = setTimeout(connect, 1000); // an EventSource gives up after an answer such as 503
+    };
     source.addEventListener("figures", (message) => show(JSON.parse(message.data)));
     source.addEventListener("hops", (message) => travel(JSON.parse(message.data)));
+    for (const element of document.querySelectorAll("[data-event]")) {
+      source.addEventListener(element.dataset.event, (message) => (element.innerHTML = message.data));
+    }
+  }
+  document.addEventListener("visibilitychange", connect);
+  connect();
+
+  // --- Forms ---------------------------------------------------------------
+
+  const form = document.querySelector(".place form");
+  const answer = document.querySelector("#placed");
+  let answered = false; // the last press has a certain outcome
+
+  // Presses with the same id place their orders once. The second click of a double
+  // click keeps the id, and so does a press that repeats one without an answer.
+  form.addEventListener("click", (event) => {
+    if (event.target.matches("button") && event.detail < 2 && answered) {
+      form.elements.press.value = `${Date.now()}-${Math.random()}`;
+    }
   });
-  document.body.addEventListener("htmx:sseError", () => setLive(false));
+  form.addEventListener("htmx:beforeRequest", () => {
+    answered = false;
+    answer.replaceChildren();
+  });
+  form.addEventListener("htmx:afterRequest", (event) => {
+    const status = event.detail.xhr.status;
+    answered = status > 0 && status < 500;
+    if (status === 0) answer.append(document.querySelector("#unanswered").content.cloneNode(true));
+    answer.scrollIntoView({ block: "nearest" });
+  });
+
+  // While an experiment runs, all buttons wait. They are not disabled, which would take the focus.
+  document.querySelector(".lab").addEventListener("click", (event) => {
+    if (event.target.matches("[aria-disabled]")) event.preventDefault();
+  });
 
   // --- Figures -------------------------------------------------------------
 
@@ -55,7 +94,6 @@
       }
     }
     for (const button of buttons) {
-      // It stays a button: who presses it is told what is running.
       if (now.state.experiment) button.setAttribute("aria-disabled", "true");
       else button.removeAttribute("aria-disabled");
     }
@@ -146,7 +184,6 @@
   const remembered = 500; // messages
 
   function travel(hops) {
-    if (document.hidden) return;
     lookAtDrawing();
     for (const { m: message, h: hop } of hops) {
       let way = arrivals.get(message);

@@ -1,0 +1,53 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/postrider/postrider/examples/orders/event"
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/outbox"
+)
+
+// replayLost sends the orders again that a service lacks, although the broker has accepted them.
+//
+// Unlike AWS, the emulator answers before it has written its data. So it loses the last messages and
+// items if the demo is killed. The outbox still has them, and a copy does no harm.
+func (s *shop) replayLost(ctx context.Context) error {
+	r, err := s.look(ctx, nil)
+	if err != nil {
+		return err
+	}
+	missing := map[string]bool{}
+	for _, service := range r.services {
+		for _, id := range service.missing {
+			missing[id] = true
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	sent, err := s.messages(ctx, admin.Filter{Type: event.TypeOrderCreated, States: []outbox.State{outbox.StateSent}})
+	if err != nil {
+		return err
+	}
+	var lost []admin.Place
+	for _, m := range sent {
+		if missing[m.Key] {
+			lost = append(lost, m.Place)
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	result, err := s.admin.Act(ctx, admin.Request{
+		Action: admin.Replay, Filter: admin.Filter{Places: lost},
+		By: "demo", Note: "The last run did not end in order, and a service lacks these orders.",
+	})
+	if err != nil {
+		return fmt.Errorf("replay what the emulator has lost: %w", err)
+	}
+	fmt.Fprintf(s.Out, "The last run did not end in order, so the outbox sends %s again.\n\n", phrase.Count(int(result.Changed), "order"))
+	return nil
+}
