@@ -259,7 +259,7 @@ type Scan struct {
 	// at. If UpTo is 0, the scan goes to the end.
 	After, UpTo int64
 	// Filter selects messages by States, Topic, Key, Type, Since and Until. Scan may also
-	// use KeyPrefix. If Dropped is set, it sets Item.Dropped. It ignores the other fields.
+	// use KeyPrefix and ParkedOnly. If Dropped is set, it sets Item.Dropped. It ignores the other fields.
 	Filter Filter
 	// Look is the maximum number of messages to look at. Limit is the maximum number to
 	// return. Both must be positive.

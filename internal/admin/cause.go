@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -36,6 +37,16 @@ func (s *Standing) Cause() string {
 	sum := sha256.Sum256([]byte(reason))
 	return hex.EncodeToString(sum[:causeBytes])
 }
+
+// statesWithErrors are the states in which a message can have an error. A pending one has it while a relay
+// has postponed it, and is then parked, too.
+var statesWithErrors = slices.Concat([]outbox.State{outbox.StatePending}, parkedStates)
+
+// noCause is the Cause of messages without an error.
+var noCause = new(Standing).Cause()
+
+// needsError reports whether the filter rules out all messages that were never attempted or postponed.
+func (f *Filter) needsError() bool { return f.Error != "" || f.Cause != "" && f.Cause != noCause }
 
 // setQueued sets Queued. A snoozed message may have no attempts either, but it is due later.
 func (s *Standing) setQueued() {

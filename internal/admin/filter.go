@@ -85,8 +85,7 @@ type Filter struct {
 	// database clock that was set back by up to an hour.
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// Error is a case-insensitive substring of the last error's text. Pending messages match Error
-	// and Cause only if States includes their state.
+	// Error is a case-insensitive substring of the last error's text.
 	Error string `json:"error,omitempty"`
 	// Cause is the cause of the last error, as Standing.Cause and Group name it.
 	Cause string `json:"cause,omitempty"`
@@ -170,7 +169,7 @@ func (f *Filter) fits(m *Item) bool {
 // ParkedOnly reports whether only parked messages can match. In that case a store does not need
 // to read the message tables.
 func (f *Filter) ParkedOnly() bool {
-	return f.Only(parkedStates...)
+	return f.Only(parkedStates...) || f.needsError() && f.Only(statesWithErrors...)
 }
 
 // Only reports whether the filter names states and all of them are among the given ones.
