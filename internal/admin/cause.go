@@ -57,6 +57,33 @@ func isCause(text string) bool {
 	return len(text) == 2*causeBytes && strings.Trim(text, "0123456789abcdef") == ""
 }
 
+// commonText returns pattern with the values in which a and b agree. pattern is a result of withoutValues,
+// and both texts fit it. So does the result.
+func commonText(pattern, a, b string) string {
+	if a == b || a == pattern {
+		return a
+	}
+	first, rest, _ := strings.Cut(pattern, "#")
+	a, b = strings.TrimPrefix(a, first), strings.TrimPrefix(b, first)
+	var common strings.Builder
+	common.WriteString(first)
+	for more := true; more; {
+		var next, inA, inB string // the words after a value, and that value in each text
+		if next, rest, more = strings.Cut(rest, "#"); more {
+			inA, a, _ = strings.Cut(a, next)
+			inB, b, _ = strings.Cut(b, next)
+		} else {
+			inA, inB = strings.TrimSuffix(a, next), strings.TrimSuffix(b, next)
+		}
+		if inA != inB {
+			inA = "#"
+		}
+		common.WriteString(inA)
+		common.WriteString(next)
+	}
+	return common.String()
+}
+
 // groupText is like withoutValues, but keeps an HTTP status that is followed by its name. All errors
 // of a cause have that name, and so the same status.
 func groupText(text string) string {
@@ -147,10 +174,12 @@ var (
 	errorSource = regexp.MustCompile(`^[a-z]+broker: `)
 	// quoted finds a text in quotation marks, also one that was cut off.
 	quoted = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"?`)
+	// maskedAddress finds a URL of which withoutValues has left no host, with the colon after it.
+	maskedAddress = regexp.MustCompile(`\b[a-z]+://[\[\]#:]+(?:/\S*)?: `)
 )
 
-// Title returns a human-readable description of the group. It is the Error of its latest message, or
-// the Text if there is none, with the reason first. For a webhook that is the HTTP status, followed by
+// Title returns a human-readable description of the group. It is the Text, or the Error
+// if there is none, with the reason first. For a webhook that is the HTTP status, followed by
 // the response body.
 func (g *Group) Title() string {
 	if g.Queued {
@@ -162,7 +191,7 @@ func (g *Group) Title() string {
 	if g.Error == coverage.DroppedError { // a stored marker
 		return "its topic was removed from the route before it was sent"
 	}
-	return reasonFirst(cmp.Or(g.Error, g.Text))
+	return reasonFirst(cmp.Or(g.Text, g.Error))
 }
 
 // reasonFirst moves a webhook's answer to the front of an error.
@@ -201,5 +230,5 @@ func unescaped(quotation string) string {
 // what the error quotes, because a receiver may repeat the payload.
 func causeText(err string) string {
 	text := groupText(quoted.ReplaceAllString(err, `"…"`))
-	return clean.Cut(reasonFirst(text), mostCauseText)
+	return clean.Cut(reasonFirst(maskedAddress.ReplaceAllString(text, "")), mostCauseText)
 }

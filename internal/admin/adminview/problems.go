@@ -217,8 +217,8 @@ func (p *Problem) sharpen(groups admin.Groups) {
 	}
 }
 
-// quoteLargest replaces the latest error by that of the largest group. It returns when the first
-// message got the state.
+// quoteLargest replaces the latest error by what those of the largest group have in common. It returns when
+// the first message got the state.
 func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time.Time) {
 	groups := slices.DeleteFunc(slices.Clone(all.Groups), func(g admin.Group) bool {
 		return g.Route != p.Route || g.State != state || g.Queued || IsSnooze(g.Error) != IsSnooze(p.Error)
@@ -229,7 +229,7 @@ func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time
 	groups = byCause(groups)
 	if largest := groups[0]; largest.Error != "" {
 		d := descriptionOf(p.Finding)
-		d.Error, d.ErrorLabel = largest.Error, phrase.PlainError
+		d.Error, d.ErrorLabel = cmp.Or(largest.Text, largest.Error), phrase.PlainError
 		ofCauses := " of " + phrase.Count(len(groups), "cause") + ", with " + phrase.Count(largest.Count, "message")
 		switch {
 		case all.Partial:
