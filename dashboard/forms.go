@@ -121,9 +121,14 @@ func (d *Dashboard) actionForm(w http.ResponseWriter, r *http.Request, user User
 }
 
 func (d *Dashboard) pauseForm(w http.ResponseWriter, r *http.Request, user User) error {
-	_, err := d.setPaused(r.Context(), r.FormValue("route"), r.URL.Path == "/pause", user, r.PostFormValue("note"))
+	route, pause := r.FormValue("route"), r.URL.Path == "/pause"
+	next := link("routes", "resumed", route)
+	if pause {
+		next = link("routes")
+	}
+	_, err := d.setPaused(r.Context(), route, pause, user, r.PostFormValue("note"))
 	if err == nil {
-		redirect(w, link("routes", "done", r.URL.Path[1:]))
+		redirect(w, next)
 	}
 	return err
 }

@@ -127,6 +127,8 @@ func (v *view) Name() string              { return v.d.config.Name }
 func (v *view) MaxAge() string            { return duration(v.d.config.MaxAge) }
 func (v *view) AllStates() []outbox.State { return append(slices.Clone(admin.States), admin.NoRoute) }
 func (v *view) Incomplete() bool          { return v.incomplete }
+func (v *view) Live() bool                { return v.live }
+func (v *view) Now() time.Time            { return v.d.now() }
 func (v *view) Streams() bool             { return v.live || v.incomplete }
 
 // LastRead returns when the database last answered. It is zero if it has never done so.
