@@ -242,6 +242,9 @@ func refuse(code int, format string, args ...any) error {
 	return refusal{code, fmt.Errorf(format, args...)}
 }
 
+// errEnded is the answer to what needs work in the background, after Run has ended.
+var errEnded = refuse(http.StatusServiceUnavailable, "the dashboard has stopped")
+
 // badRequest blames the request for an error. It returns nil for nil.
 func badRequest(err error) error {
 	if err == nil {
@@ -252,6 +255,9 @@ func badRequest(err error) error {
 
 // explain returns the HTTP status and the text for an error.
 func (d *Dashboard) explain(err error) (code int, text string) {
+	if errors.Is(err, context.Canceled) && d.work.ctx.Err() != nil {
+		err = errEnded
+	}
 	r, refused := errors.AsType[refusal](err)
 	switch {
 	case refused:

@@ -130,11 +130,14 @@ func (d *Dashboard) render(r *http.Request, user User) (*view, error) {
 		}
 		v.Body = template.HTML(b.String()) // the template has escaped it
 	}
+	if d.work.ctx.Err() != nil { // the figures were cancelled, which says nothing about the database
+		return nil, errEnded
+	}
 	return v, nil
 }
 
 // stream sends the page again and again, as server-sent events. It ends when a page that is not live
-// is complete, or when the user's login ends.
+// is complete, when the user's login ends, or when the dashboard stops.
 func (d *Dashboard) stream(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back (its manual, "proxy_buffering")
