@@ -25,6 +25,9 @@ type card struct {
 	Steps []phrase.Step
 }
 
+// MayBeOlder reports whether Since is only when a running relay first saw the problem.
+func (c card) MayBeOlder() bool { return c.Kind == admin.KindAway || c.Kind == admin.KindStopped }
+
 type part struct {
 	admin.Finding
 	Facts string

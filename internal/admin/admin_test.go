@@ -117,15 +117,15 @@ func TestFindingsOfTroubles(t *testing.T) {
 	first, second := 1, 2
 	const idle = "No messages are waiting. Waiting messages are kept, unless their expiry time passes. "
 	for want, troubles := range map[string][]storage.Trouble{
-		"note away: the destination sqs://a has been unavailable for 9s. " + idle + "Relay one keeps probing, and 4 probes have failed. Error: refused by sqs://a": {
+		"note away: the destination sqs://a has been unavailable for at least 9s. " + idle + "Relay one keeps probing, and 4 probes have failed. Error: refused by sqs://a": {
 			away("one", "sqs://a", 3*time.Second, false), away("two", "sqs://a", 9*time.Second, false)},
-		"bad away: the destination has been unavailable for 1s (action needed). " + idle + "Relay one keeps probing, and 2 probes have failed. Error: refused by ": {away("one", "", time.Second, true)},
-		"bad away: 4 destinations are unavailable, d for 2m. " + idle + "Relay one keeps probing, and 2 probes have failed. Error: refused by d": {
+		"bad away: the destination has been unavailable for at least 1s (action needed). " + idle + "Relay one keeps probing, and 2 probes have failed. Error: refused by ": {away("one", "", time.Second, true)},
+		"bad away: 4 destinations are unavailable, d for at least 2m. " + idle + "Relay one keeps probing, and 2 probes have failed. Error: refused by d": {
 			away("one", "a", 3*time.Second, false), away("one", "b", 3*time.Second, false), away("one", "c", 3*time.Second, false), away("one", "d", 2*time.Minute, false)},
-		"bad away: at least 90 destinations are unavailable, d for 2m. " + idle + "Relay two keeps probing, and 2 probes have failed. Error: refused by d": {
+		"bad away: at least 90 destinations are unavailable, d for at least 2m. " + idle + "Relay two keeps probing, and 2 probes have failed. Error: refused by d": {
 			{Relay: "one", Destination: "a", Class: "unavailable", Since: at, Total: 90},
 			away("two", "b", 3*time.Second, false), away("two", "c", 3*time.Second, false), away("two", "d", 2*time.Minute, false)},
-		"note stopped: a database error has stalled shards 1, 2 for 9s. " + idle + "Relay one cannot send the messages in that part of the outbox. Error: denied": {
+		"note stopped: a database error has stalled shards 1, 2 for at least 9s. " + idle + "Relay one cannot send the messages in that part of the outbox. Error: denied": {
 			{Relay: "one", Class: "store", Shard: &first, Since: at.Add(-time.Second)}, {Relay: "one", Class: "store", Shard: &second, Since: at.Add(-9 * time.Second), Error: "denied"}},
 		"": {{Class: "retryable", Since: at.Add(-time.Hour)}}, // such messages have a Finding
 	} {

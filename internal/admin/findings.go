@@ -62,6 +62,7 @@ type Finding struct {
 	Text string `json:"text"`
 	// Since is when the problem began, or when the oldest affected message was enqueued. It is
 	// zero if that is not known.
+	// For KindAway and KindStopped it is when a running relay first saw the problem.
 	Since time.Time `json:"since,omitzero"`
 	// Error is the error message from the broker or the database. Text ends with them. It may be
 	// empty.

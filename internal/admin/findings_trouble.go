@@ -15,6 +15,10 @@ const mostAway = 3
 
 func olderTrouble(a, b storage.Trouble) int { return a.Since.Compare(b.Since) }
 
+// lasted returns for how long a Trouble is known to have lasted. It may be older, because a relay knows only of the errors
+// since it started or took the work over.
+func (r routeCheck) lasted(t storage.Trouble) string { return "at least " + r.age(t.Since) }
+
 // unavailable returns a Finding for each destination that relays report as unavailable.
 func (r routeCheck) unavailable() (all []Finding) {
 	var away []storage.Trouble
@@ -28,7 +32,7 @@ func (r routeCheck) unavailable() (all []Finding) {
 	if len(away) > mostAway {
 		first := away[0]
 		first.Alarm = slices.ContainsFunc(away, func(t storage.Trouble) bool { return t.Alarm })
-		title := r.countAway(away) + " are unavailable, " + first.Destination + " for " + r.age(first.Since)
+		title := r.countAway(away) + " are unavailable, " + first.Destination + " for " + r.lasted(first)
 		return []Finding{r.outage(title, first)}
 	}
 	for _, t := range away {
@@ -40,7 +44,7 @@ func (r routeCheck) unavailable() (all []Finding) {
 		if t.Class == stored.ClassIntermittent {
 			state = " has been unavailable repeatedly for "
 		}
-		all = append(all, r.outage(what+state+r.age(t.Since), t))
+		all = append(all, r.outage(what+state+r.lasted(t), t))
 	}
 	return all
 }
@@ -130,7 +134,7 @@ func (r routeCheck) stalledShards() []Finding {
 	}
 	first := slices.MinFunc(troubles, olderTrouble)
 	f := Finding{Kind: KindStopped, Bad: r.tooOld(first.Since), Since: first.Since, Error: first.Error}
-	f.Title = "a database error has stalled " + phrase.Choose(len(numbers), "shard ", "shards ") + phrase.List(numbers) + " for " + r.age(first.Since)
+	f.Title = "a database error has stalled " + phrase.Choose(len(numbers), "shard ", "shards ") + phrase.List(numbers) + " for " + r.lasted(first)
 	effect := " cannot send the messages in that part of the outbox."
 	if first.Recording {
 		effect = " cannot record which messages it has sent, so some may be sent again."

@@ -81,7 +81,7 @@ func TestInAnOutageTheAdviceIsToWait(t *testing.T) {
 	o.prints("keys", "only waiting for their turn", intervention)
 	o.reportOutage()
 	o.prints("keys", "waiting for an outage to end", intervention)
-	o.prints("status", `(?s)has been unavailable for 1h.*3 messages are waiting.*BACKLOG.*\nshop +orders +3 `, intervention)
+	o.prints("status", `(?s)has been unavailable for at least 1h.*3 messages are waiting.*BACKLOG.*\nshop +orders +3 `, intervention)
 }
 
 func TestStatusCountsTheBlockedMessagesThatNeedAnOperator(t *testing.T) {
