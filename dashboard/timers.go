@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"context"
 	"net/url"
 	"time"
 
@@ -24,6 +25,28 @@ func (v *view) TimerCount() string {
 		return "?"
 	}
 	return status.Value.TimerCount()
+}
+
+// MatchingTimers says how many timers match a search in all states, whose list has only messages. It is empty if none do.
+func (v *view) MatchingTimers() string {
+	q := v.Parameters()
+	if len(q) == 0 || q.Has("state") || v.TimerCount() == "0" {
+		return ""
+	}
+	q.Set("state", string(admin.Timer))
+	found := load(v, address("matching timers", q), func(ctx context.Context, _ func(messageList)) (messageList, error) {
+		// The list of messages does not depend on timers. An error, such as for a filter by route, costs only the mention.
+		list, _ := v.d.searchRows(ctx, q, func(messageList) {})
+		return list, nil
+	}).Value
+	switch n := len(found.Messages); {
+	case n == 0:
+		return ""
+	case found.After != "":
+		return atLeast(int64(n), true) + " waiting timers"
+	default:
+		return plural("waiting timer", n)
+	}
 }
 
 // Overdue returns by how much a timer is overdue. It is empty if it is not.

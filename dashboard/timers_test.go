@@ -60,7 +60,7 @@ func TestTimersHaveATabAndPages(t *testing.T) {
 		d, anna, ben := withTimers(t, Config{})
 		lacks(t, d, "GET /messages", anna)
 		shows(t, d, "GET /messages?route=payouts", `<a href="messages?state=timer"`, `<b data-figure="timer">2</b>`)
-		shows(t, d, "GET /messages?q=anna", `<a href="messages?q=anna&amp;state=timer">Search timers`)
+		shows(t, d, "GET /messages?q=anna&state=failed", `<a href="messages?q=anna&amp;state=timer">Search timers`)
 		shows(t, d, "GET /messages?state=timer", "2 timers, sorted by key", "message?id="+anna, "message?id="+ben, "secret-of-ben", "due 2000-01-01 01:00:00 UTC", "Discard all that match")
 		lacks(t, d, "GET /messages?state=timer", `value="retry"`)
 		shows(t, d, "GET /messages?state=timer&q="+ben, "1 timer,")
