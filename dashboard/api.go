@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 const apiPrefix = "/api/v1"
@@ -50,7 +51,7 @@ func (d *Dashboard) endpoints() []endpoint {
 		})},
 		{"GET", "/actions/{id}", nil, func(r *http.Request, _ User) (any, error) { return d.actions.get(r.PathValue("id")) }},
 		{"POST", "/actions/{id}/start", nil, writes(func(r *http.Request, user User, why reason) (any, error) {
-			return d.start(r.PathValue("id"), user, why.Note, false)
+			return d.start(r.PathValue("id"), user, clean.Trim(why.Note), false)
 		})},
 		{"POST", "/actions/{id}/stop", nil, func(r *http.Request, _ User) (any, error) { return d.stop(r.PathValue("id")) }},
 		{"POST", "/routes/{name}/pause", nil, d.pauses(true)},
@@ -151,7 +152,7 @@ func (order) example() string {
 
 func (d *Dashboard) pauses(paused bool) func(*http.Request, User) (any, error) {
 	return writes(func(r *http.Request, user User, why reason) (any, error) {
-		changed, err := d.setPaused(r.Context(), r.PathValue("name"), paused, user, why.Note)
+		changed, err := d.setPaused(r.Context(), r.PathValue("name"), paused, user, clean.Trim(why.Note))
 		return map[string]bool{"changed": changed}, err
 	})
 }

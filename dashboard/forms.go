@@ -108,7 +108,7 @@ func (d *Dashboard) actionForm(w http.ResponseWriter, r *http.Request, user User
 	id := r.FormValue("id")
 	switch step := r.PostFormValue("step"); step {
 	case "start":
-		_, err = d.start(id, user, r.PostFormValue("note"), true)
+		_, err = d.start(id, user, clean.Trim(r.PostFormValue("note")), true)
 	case "stop":
 		_, err = d.stop(id)
 	default:
@@ -121,12 +121,15 @@ func (d *Dashboard) actionForm(w http.ResponseWriter, r *http.Request, user User
 }
 
 func (d *Dashboard) pauseForm(w http.ResponseWriter, r *http.Request, user User) error {
-	route, pause := r.FormValue("route"), r.URL.Path == "/pause"
+	route, pause, note := r.FormValue("route"), r.URL.Path == "/pause", clean.Trim(r.PostFormValue("note"))
+	if pause && note == "" {
+		return refuse(http.StatusBadRequest, "the reason is empty: go back, and say why you pause the route")
+	}
 	next := link("routes", "resumed", route)
 	if pause {
 		next = link("routes")
 	}
-	_, err := d.setPaused(r.Context(), route, pause, user, r.PostFormValue("note"))
+	_, err := d.setPaused(r.Context(), route, pause, user, note)
 	if err == nil {
 		redirect(w, next)
 	}

@@ -249,7 +249,7 @@ components:
     Reason:
       type: object
       properties:
-        note: {type: string, description: "For the audit"}
+        note: {type: string, description: "For the audit. Spaces around it are removed"}
     Changed:
       type: object
       required: [changed]

@@ -95,7 +95,7 @@ func TestOutageIsNamedWithinFiveSeconds(t *testing.T) {
 		if first, last := watch(t, d, 5*time.Second); !strings.Contains(first, "All routes are healthy") || !strings.Contains(last, "<blockquote>the disk is full") {
 			t.Errorf("%s\n%s", first, last)
 		}
-		ask(d, "POST /pause?route=billing")
+		ask(d, "POST /pause?route=billing note=moving")
 		if now, err := d.readStatus(t.Context(), nil); err != nil || len(now.Problems) != 2 || now.Problems[0].Route != "orders" {
 			t.Errorf("the older problem must come first: %+v, %v", now.Problems, err)
 		}

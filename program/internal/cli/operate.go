@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/storage/timers"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
@@ -33,6 +34,12 @@ type adminFlags struct {
 type byFlags struct {
 	By   string `placeholder:"NAME" help:"Your name, for the audit (default: user@host)."`
 	Note string `placeholder:"TEXT" help:"The reason, for the audit."`
+}
+
+// AfterApply is called by the parser. A name or a reason of only spaces counts as none.
+func (b *byFlags) AfterApply() error {
+	b.By, b.Note = clean.Trim(b.By), clean.Trim(b.Note)
+	return nil
 }
 
 // who returns the operator's name.
