@@ -87,7 +87,7 @@ func TestGroupKeepsTheValuesThatAllItsErrorsHave(t *testing.T) {
 		"code #":                               {"code E1001", "code E2002", "code E1001"},
 		"# bytes, and the limit is 1024.":      {"2000 bytes, and the limit is 1024.", "3000 bytes, and the limit is 1024."},
 		"dial 10.0.0.1:#: timeout after #.":    {"dial 10.0.0.1:80: timeout after 1.5s.", "dial 10.0.0.1:80: timeout after 1.6s.", "dial 10.0.0.1:81: timeout after 1.5s."},
-		"order ## of shop #3":                  {"order #1 of shop #3", "order #2 of shop #3"},
+		"order # of shop #3":                   {"order #1 of shop #3", "order #2 of shop #3"},
 		"Key (name)=(#) already exists, try 2": {"Key (name)=(a b) already exists, try 2", "Key (name)=(c) already exists, try 2"},
 	} {
 		c := groupCounter{index: map[groupKey]int{}}
