@@ -244,6 +244,10 @@ type Layout struct {
 	Renamed map[string]string
 	// Inboxes has, by renamed route, the names under which its handler has recorded messages.
 	Inboxes map[string][]string
+	// Splits has the recorded reshards, the earliest first.
+	Splits []Split `json:"-"`
+	// UnrecordedSplit means that v0.7.0 or earlier has resharded the outbox, which left no Split.
+	UnrecordedSplit bool `json:"-"`
 	// Names is for package admin, which fills in Renamed and Inboxes from it.
 	Names routenames.Names `json:"-"`
 }

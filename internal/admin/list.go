@@ -62,9 +62,9 @@ type NotFound struct {
 }
 
 // List returns one page of the matching messages. If you read all pages, you see each message
-// once, provided that it exists throughout and keeps its state. The error is ErrNoRoute if the
-// store does not know the filter's route. It is ErrNotFound if the filter names messages and
-// none of them exists.
+// once, provided that it exists throughout and keeps its state. After a reshard, later pages may
+// repeat messages that have moved. The error is ErrNoRoute if the store does not know the filter's
+// route. It is ErrNotFound if the filter names messages and none of them exists.
 func (a *Admin) List(ctx context.Context, q Query) (Page, error) {
 	if err := q.Filter.Validate(); err != nil {
 		return Page{}, err
@@ -234,7 +234,7 @@ func (a *Admin) walkPlaces(ctx context.Context, f Filter, layout Layout, routes 
 		if !listed[p] { // the message does not fit the filter, or does not exist
 			_, _, err := a.store.Message(ctx, p)
 			if errors.Is(err, ErrNotFound) {
-				missing = append(missing, NotFound{p.String(), gone})
+				missing = append(missing, NotFound{p.String(), layout.gone()})
 				continue
 			}
 			if err != nil {
@@ -251,7 +251,13 @@ func (a *Admin) walkPlaces(ctx context.Context, f Filter, layout Layout, routes 
 
 // gone says why a place may be empty. The store no longer knows which of these reasons is
 // the right one.
-const gone = "no stored message has this reference (retention has deleted it, its transaction was rolled back, or it never existed)"
+func (l *Layout) gone() string {
+	why := "no stored message has this reference (retention has deleted it, its transaction was rolled back, or it never existed)"
+	if l.UnrecordedSplit {
+		why += ". If the reference is from before a reshard by version 0.7 or earlier, the message may have moved: use its ID"
+	}
+	return why
+}
 
 func compare(a, b Ref) int {
 	return cmp.Or(compareRoutes(a.Route, b.Route), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.Seq, b.Seq))
@@ -266,7 +272,7 @@ func noneOf(missing []NotFound) error {
 	return fmt.Errorf("%w: %s", ErrNotFound, strings.Join(all, "; "))
 }
 
-// places returns the places that the filter names, sorted and without duplicates. Some of
+// places returns the present places of what the filter names, sorted and without duplicates. Some of
 // them may be empty. missing lists what certainly does not exist. The error is ErrNotFound
 // if no place is left.
 func (a *Admin) places(ctx context.Context, f Filter, layout Layout) (there []Place, missing []NotFound, err error) {
@@ -274,6 +280,9 @@ func (a *Admin) places(ctx context.Context, f Filter, layout Layout) (there []Pl
 		if p.Shard < 0 || p.Shard >= layout.Shards {
 			missing = append(missing, NotFound{p.String(), fmt.Sprintf("there are only %d shards, numbered from 0", layout.Shards)})
 			continue
+		}
+		if p, err = a.Locate(ctx, &layout, p); err != nil {
+			return nil, nil, err
 		}
 		there = append(there, p)
 	}

@@ -37,8 +37,8 @@ func (a *Admin) Show(ctx context.Context, id uuid.UUID) ([]Detail, error) {
 	return all, err
 }
 
-// ShowPlace returns everything about the message with this reference. The error is ErrNotFound
-// if there is none.
+// ShowPlace returns everything about the message that has this reference, or had it before a
+// reshard. The error is ErrNotFound if there is none.
 func (a *Admin) ShowPlace(ctx context.Context, at Place) (Detail, error) {
 	all, err := a.show(ctx, Filter{Places: []Place{at}})
 	if err != nil {
@@ -59,7 +59,11 @@ func (a *Admin) show(ctx context.Context, f Filter) ([]Detail, error) {
 	var all []Detail
 	for _, p := range places {
 		d := Detail{Place: p, Routes: []RouteStanding{}}
-		if d.Message, d.InLog, err = a.store.Message(ctx, p); err != nil {
+		d.Message, d.InLog, err = a.store.Message(ctx, p)
+		if errors.Is(err, ErrNotFound) {
+			return nil, noneOf([]NotFound{{p.String(), layout.gone()}})
+		}
+		if err != nil {
 			return nil, err
 		}
 		writable(&d.Message.CreatedAt, &d.Message.NotBefore, &d.Message.Expires)

@@ -86,6 +86,9 @@ func (a *Admin) Layout(ctx context.Context) (admin.Layout, error) {
 	if err != nil {
 		return admin.Layout{}, fmt.Errorf("read the routes' names: %w", err)
 	}
+	if err := a.readSplits(ctx, &layout); err != nil {
+		return admin.Layout{}, err
+	}
 	layout.Names, err = routenames.Read(ctx, Coverage(a.db, a.schema))
 	return layout, err
 }

@@ -147,10 +147,13 @@ func (s *split) moveRest(ctx context.Context) error {
 	return nil
 }
 
-// continueNumbers gives each child's sequence the tail of its parent.
+// continueNumbers gives each child's sequence the tail of its parent, and records the tails.
 func (s *split) continueNumbers(ctx context.Context) error {
 	tails, err := Tails(ctx, s.tx, s.schema, shardsUpTo(s.from))
 	if err != nil {
+		return err
+	}
+	if err := s.recordSplit(ctx, tails); err != nil {
 		return err
 	}
 	var sequences []string

@@ -118,6 +118,11 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	if err != nil {
 		return nil, err
 	}
+	for i, at := range f.Places {
+		if f.Places[i], err = o.Locate(ctx, &layout, at); err != nil {
+			return nil, err
+		}
+	}
 	patterns, err := topics.Patterns(adminview.Topics(&f))
 	if err != nil {
 		return nil, advice.Usage(err, "select its messages by ID or key")
