@@ -258,6 +258,9 @@ func (d *Dashboard) act(ctx context.Context, a *action, r admin.Request) {
 		return nil
 	}
 	result, err := guarded(func() (admin.Result, error) { return d.admin.Act(ctx, r) })
+	if errors.Is(err, admin.ErrResharded) {
+		err = refuse(http.StatusConflict, "%w", err)
+	}
 	if !r.DryRun {
 		d.figures.forget(nil)
 	}

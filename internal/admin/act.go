@@ -129,6 +129,7 @@ type Result struct {
 // Found is a set of messages that a dry run matched. It uses 24 bytes of memory per message,
 // and 48 bytes plus the key per timer.
 type Found struct {
+	shards   int // how many the store had then
 	messages foundSet
 	givenUp  foundSet     // for a discard: those that were failed or expired. They are not in messages
 	timers   []foundTimer // in the order of their names
@@ -157,8 +158,11 @@ func (f *Found) add(action Action, item *Item) {
 	set[at] = append(set[at], foundMessage{item.Seq, item.ID})
 }
 
-func (s foundSet) has(item *Item) bool {
-	all := s[foundIn{item.Route, item.Shard}]
+// in returns where the message was during the dry run. A reshard may have moved it since, with its number.
+func (f *Found) in(item *Item) foundIn { return foundIn{item.Route, item.Shard % f.shards} }
+
+func (s foundSet) has(at foundIn, item *Item) bool {
+	all := s[at]
 	i, found := slices.BinarySearchFunc(all, item.Seq, func(m foundMessage, seq int64) int { return cmp.Compare(m.seq, seq) })
 	return found && all[i].id == item.ID
 }
@@ -177,7 +181,8 @@ func isGivenUp(item *Item) bool {
 //
 // After an error, the Result shows what was done before. The error is ErrNotFound if the
 // request names messages and none of them exists, ErrNoRoute if the store does not know the
-// route, and ErrTooWide or ErrWrongState for a request that is not allowed.
+// route, and ErrTooWide or ErrWrongState for a request that is not allowed. It is ErrResharded if
+// a reshard ended during the call. One between a dry run and the call does no harm.
 func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	result := Result{Action: r.Action, DryRun: r.DryRun}
 	if r.DryRun {
@@ -200,6 +205,9 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	layout, err := a.store.Layout(ctx)
 	if err != nil {
 		return result, err
+	}
+	if r.DryRun {
+		result.Found.shards = layout.Shards
 	}
 	named := len(r.Filter.IDs)+len(r.Filter.Places) > 0
 	r.IncludeExpired = r.IncludeExpired || named || slices.Contains(r.Filter.States, outbox.StateExpired)
@@ -231,6 +239,9 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	})
 	result.NotFound = missing
 	err = changes.finish(ctx, cmp.Or(failed, err))
+	if (err == nil || errors.Is(err, ErrNotFound)) && from == (messageSource{a}) && a.resharded(ctx, &layout) {
+		err = ErrResharded
+	}
 	result.AuditID = entry.ID
 	return result, err
 }

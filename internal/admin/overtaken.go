@@ -50,9 +50,9 @@ func (f foundOrders) add(t *Touched) {
 	f[at].Add(t.Seq, t.Seq)
 }
 
-func (f foundOrders) of(m *Item) Order {
+func (f foundOrders) of(at foundIn, m *Item) Order {
 	for _, order := range []Order{Overtaken, OrderUnknown, Racing} {
-		if seqs := f[orderIn{foundIn{m.Route, m.Shard}, order}]; seqs != nil && seqs.Has(m.Seq) {
+		if seqs := f[orderIn{at, order}]; seqs != nil && seqs.Has(m.Seq) {
 			return order
 		}
 	}
@@ -119,7 +119,7 @@ func (c *messageChange) checkOrder(ctx context.Context, touched []Touched) (err 
 			continue
 		}
 		if among := c.request.Among; among != nil && !c.request.DryRun {
-			t.Order = among.orders.of(&t.Item)
+			t.Order = among.orders.of(among.in(&t.Item), &t.Item)
 			continue
 		}
 		if c.order == nil {

@@ -117,7 +117,7 @@ func (r *replayCommand) Run(p *process, ctx context.Context) error {
 
 // act does the requested action on the messages that the flags select.
 func (a *actFlags) act(p *process, ctx context.Context, request admin.Request) error {
-	return inEachShard(p, ctx, &a.adminFlags, !a.DryRun, func(ctx context.Context, o *office) error {
+	return inOffice(p, ctx, &a.adminFlags, !a.DryRun, func(ctx context.Context, o *office) error {
 		layout, err := o.Layout(ctx)
 		if err != nil {
 			return err

@@ -76,6 +76,8 @@ func AdminError(c *config.Config, err error) error {
 		return advice.Usage(err, "")
 	case errors.Is(err, admin.ErrNotFound):
 		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: c.Command("list    # shows the messages")}
+	case errors.Is(err, admin.ErrResharded):
+		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: "run it again"}
 	case errors.Is(err, admin.ErrServed):
 		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: "first stop that relay, or remove the route from its configuration. Or use --force"}
 	case IsDenied(err):
