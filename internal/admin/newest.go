@@ -33,8 +33,8 @@ type NewestQuery struct {
 // NewestPage is the answer to a NewestQuery.
 type NewestPage struct {
 	Messages []Item
-	// Next has the highest sequence number of each shard that is still to be searched. It is nil on the
-	// last page.
+	// Next has the highest sequence number of each shard that is still to be searched, or 0. It has all
+	// shards, so that the search can continue after a reshard. It is nil on the last page.
 	Next []Place
 	// Looked is the number of messages that Newest has examined. A page ends at about DefaultLook,
 	// counted as in Query.Look.
@@ -98,14 +98,11 @@ func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shard
 		return nil, nil, err
 	}
 	for shard, tail := range tails {
-		if q.From != nil {
-			i := slices.IndexFunc(q.From, func(p Place) bool { return p.Shard == shard })
-			if i < 0 {
-				continue
-			}
-			tail = min(tail, q.From[i].Seq)
+		if len(q.From) > 0 {
+			tail = min(tail, continuesAt(q.From, shard))
 		}
-		if f.Key != nil && *f.Key != "" && shard != stored.Shard(*f.Key, layout.Shards) {
+		if tail == 0 || f.Key != nil && *f.Key != "" && shard != stored.Shard(*f.Key, layout.Shards) {
+			shards = append(shards, shardSearch{Place: Place{Shard: shard}})
 			continue
 		}
 		s := shardSearch{Place: Place{shard, tail}, low: tail, step: int64(pageSize(q.Limit))}
@@ -122,6 +119,16 @@ func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shard
 	}
 	slices.SortFunc(shards, func(a, b shardSearch) int { return cmp.Compare(a.Shard, b.Shard) })
 	return shards, routes, nil
+}
+
+// continuesAt returns the number at which a search continues in a shard. A shard that a reshard has added since
+// the previous page continues where its parent does.
+func continuesAt(from []Place, shard int) int64 {
+	shardsThen := slices.MaxFunc(from, func(a, b Place) int { return cmp.Compare(a.Shard, b.Shard) }).Shard + 1
+	if i := slices.IndexFunc(from, func(p Place) bool { return p.Shard == shard%shardsThen }); i >= 0 {
+		return from[i].Seq
+	}
+	return 0
 }
 
 // searchBack searches the next window of a shard. Windows grow, and without a limit where old messages
@@ -177,11 +184,16 @@ func mergeShards(shards []shardSearch, limit int, byMessage bool) (page NewestPa
 		full = taken >= limit || !byMessage && len(page.Messages) >= limit
 	}
 	for _, s := range shards {
+		next := Place{Shard: s.Shard}
 		if len(s.found) > 0 {
-			page.Next = append(page.Next, s.found[0].Place)
+			next = s.found[0].Place
 		} else if s.Seq > s.low {
-			page.Next = append(page.Next, s.Place)
+			next = s.Place
 		}
+		page.Next = append(page.Next, next)
+	}
+	if !slices.ContainsFunc(page.Next, func(p Place) bool { return p.Seq > 0 }) {
+		page.Next = nil
 	}
 	return page, full
 }
