@@ -271,7 +271,7 @@ func (s *shop) work(ctx context.Context) (report, error) {
 		fmt.Fprintln(s.Out, "\nstopping")
 		return report{}, ctx.Err()
 	}
-	result, err := s.settle(ctx, s.Patience, nil)
+	result, err := s.settle(ctx, s.Patience, s.allOrders)
 	if err == nil {
 		fmt.Fprintln(s.Out)
 		result.print(s.Out)
@@ -280,9 +280,9 @@ func (s *shop) work(ctx context.Context) (report, error) {
 }
 
 // awaitRelay waits until the relay has taken all shards, so that the delays
-// that the demo reports are those of a running system.
+// that the demo reports are those of a running system. It takes none of a paused route.
 func (s *shop) awaitRelay(ctx context.Context) error {
-	return s.await(ctx, func() bool { return s.relay.State().Ready })
+	return s.await(ctx, func() bool { return s.relay.State().Ready || s.watch.answers().outbox.Paused })
 }
 
 // await waits until the condition holds, which only what touches the journal

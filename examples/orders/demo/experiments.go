@@ -128,13 +128,9 @@ func (s *shop) copies() int {
 }
 
 // verify waits until every service has every order, and is an error if some
-// are missing, or there are too many. An order whose message has failed or was discarded is not missing.
+// are missing, or there are too many.
 func (s *shop) verify(ctx context.Context) error {
-	stopped, err := s.stoppedOrders(ctx)
-	if err != nil {
-		return err
-	}
-	r, err := s.settle(ctx, experimentPatience, stopped)
+	r, err := s.settle(ctx, experimentPatience, s.unstoppedOrders)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 // Unlike AWS, the emulator answers before it has written its data. So it loses the last messages and
 // items if the demo is killed. The outbox still has them, and a copy does no harm.
 func (s *shop) replayLost(ctx context.Context) error {
-	r, err := s.look(ctx, nil)
+	r, err := s.look(ctx, s.allOrders)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func TestTheDemoLeadsToTheDashboard(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
 	b := s.open(t, phone)
-	eval[bool](b, `document.querySelector(".drawing.narrow").scrollIntoView({behavior: "instant"}) || true`)
+	eval[bool](b, `document.querySelector(".drawing.narrow").scrollIntoView({behavior: "instant"}); true`)
 	b.press(`form[action="/experiments/fail-message"] button`)
 	b.await(inSight(".outcome a") + " && " + inState("log", "failed"))
 	b.audit("with a failed message")
@@ -60,8 +60,8 @@ func TestTheDemoLeadsToTheDashboard(t *testing.T) {
 func (b *tab) click(selector string, count int64) {
 	b.t.Helper()
 	at := eval[[]float64](b, fmt.Sprintf(`(box => [box.left + 5, box.top + 5])(document.querySelector(%s).getBoundingClientRect())`, quote(selector)))
-	for _, kind := range []input.MouseType{input.MousePressed, input.MouseReleased} {
-		params := input.DispatchMouseEventParams{Type: kind, X: at[0], Y: at[1], Button: input.Left, ClickCount: count}
+	for _, kind := range []input.DispatchMouseEventType{"mousePressed", "mouseReleased"} {
+		params := input.DispatchMouseEventParams{Type: kind, X: at[0], Y: at[1], Button: input.MouseButtonLeft, ClickCount: count}
 		if _, err := chromedp.Call(b.ctx, input.DispatchMouseEvent, params); err != nil {
 			b.t.Fatal(err)
 		}
@@ -97,7 +97,7 @@ func TestAStoppedDemoPlacesNothing(t *testing.T) {
 	for _, complaint := range []string{"ERR_", "htmx:"} {
 		b.expect(complaint)
 	}
-	eval[bool](b, fmt.Sprintf(`document.querySelector(%s).scrollIntoView({block: "end"}) || true`, quote(placeOne)))
+	eval[bool](b, fmt.Sprintf(`document.querySelector(%s).scrollIntoView({block: "end"}); true`, quote(placeOne)))
 	b.press(placeOne)
 	b.await(`document.querySelector("#placed").innerText.includes("Placed, and committed") && ` + inSight("#placed p"))
 	s.stop()

@@ -24,7 +24,7 @@ func startDemo(t *testing.T, args ...string) *demo {
 	running := programs.Start(t, environment(t, "TMPDIR="+keepDir(t)), "orders", append([]string{"demo", "--addr", "127.0.0.1:0"}, args...)...)
 	d := &demo{shop: &shop{t: t, url: running.Said("  orders        ")}, Process: running}
 	running.Said("Ctrl-C")
-	d.relay(0)
+	d.shows("/", `data-part="relay" data-state="(running|held)"`)
 	return d
 }
 
@@ -98,8 +98,8 @@ func TestDemoFailsAndRepairsAMessage(t *testing.T) {
 		d.says("waiting", "1 failed, 2 waiting")
 		d.shows("/dashboard/failures", "InvalidParameter")
 		d.shows("/orders/"+refused+"/message", `(?s)order\.created.*InvalidParameter`)
-		if status := d.operate("status"); status.code != 1 || !strings.Contains(status.stdout, "InvalidParameter") {
-			t.Errorf("exit code %d\n%s%s", status.code, status.stdout, status.stderr)
+		if status := d.operate("status").must(t).stdout; !strings.Contains(status, "InvalidParameter") {
+			t.Errorf("the status:\n%s", status)
 		}
 
 		d.operate("retry", "--key", refused, "--yes").must(t)
@@ -129,13 +129,11 @@ func TestDemoShowsTheOutbox(t *testing.T) {
 		d.begin("deliver-twice") // it does not miss the discarded order
 		d.outcome("deliver-twice")
 
-		// A relay reads a pause at its start, or else within a moment.
-		d.operate("route", "pause", "orders", "--note", "to try it").must(t)
+		// After the first restart the relay is sure to know of the pause.
+		d.operate("pause", "orders", "--note", "to try it").must(t)
 		d.Stop()
-		d = startDemo(t, args...)
-		for range 3 {
-			d.post(valid).order(t)
-		}
+		d = startDemo(t, append(args, "--orders", "3")...)
+		d.Said("3 orders placed")
 		d.Stop()
 		d = startDemo(t, args...)
 		d.says("waiting", "3 waiting")
@@ -144,7 +142,7 @@ func TestDemoShowsTheOutbox(t *testing.T) {
 		if got := d.outcome("kill-relay"); !strings.Contains(got, "the route is paused") {
 			t.Errorf("the outcome: %s", got)
 		}
-		d.operate("route", "resume", "orders").must(t)
+		d.operate("resume", "orders").must(t)
 		d.says("verdict", "In all four services: 4 of 5 orders. An operator discarded 1 message.")
 		d.Stop()
 	})
