@@ -61,6 +61,9 @@ func (s *shop) placeRefused(ctx context.Context) (id string, err error) {
 	if err := s.enqueueLaterEvents(ctx, id); err != nil {
 		return "", err
 	}
+	for range laterEvents {
+		s.journal.CommittedLater(id)
+	}
 	pending := func(m admin.Item) bool { return m.State == outbox.StatePending }
 	if _, err := s.awaitMessages(ctx, id, experimentPatience, func(all []admin.Item) bool { return !slices.ContainsFunc(all, pending) }); err != nil {
 		return "", fmt.Errorf("wait for the message to fail: %w", err)

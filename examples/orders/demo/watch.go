@@ -190,7 +190,7 @@ func (w *watch) View() page.View {
 		Database: w.peers.kind,
 		Broker:   w.broker.Name(),
 		Orders:   a.orders, Ordering: a.ordering, DatabaseAway: a.databaseAway,
-		Commits: counts.Committed, Taken: counts.Taken, Sent: counts.Sent,
+		Commits: counts.Committed + counts.Later, Taken: counts.Taken, Sent: counts.Sent,
 		Outbox:    a.outbox,
 		Complete:  counts.Committed - counts.Open,
 		Relay:     page.Relay{PID: relay.PID, Ready: relay.Ready, Away: relay.Away},

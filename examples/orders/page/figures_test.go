@@ -48,22 +48,22 @@ func TestVerdict(t *testing.T) {
 	}
 	queued, ordering, away := of(3, Outbox{}, 3, 1), of(4, Outbox{}, 3, 3), of(2, Outbox{}, 2, 2)
 	queued.Services[1].Waiting, ordering.Ordering, away.Database, away.DatabaseAway = 2, true, "MySQL", true
-	const in, moving = "In all two services: ", " More messages are on their way."
+	const moving = " More messages are on their way."
 	for want, v := range map[string]*View{
 		"No order yet.": of(0, Outbox{}, 0, 0),
 		"Nothing is lost: 2 orders in all two services, each once.":                               of(2, Outbox{}, 2, 2),
 		"1 more than ordered: something took effect twice.":                                       of(2, Outbox{}, 3, 2),
 		"MySQL does not answer, so no order can be placed. The numbers are from its last answer.": away,
 
-		in + "0 of 1,000 orders." + moving:                                      of(1000, Outbox{Waiting: 1000}, 0, 0),
-		in + "2 of 2 orders." + moving:                                          of(2, Outbox{Waiting: 1}, 2, 2),
-		in + "1 of 3 orders." + moving:                                          queued,
-		in + "3 of 4 orders." + moving:                                          ordering,
-		in + "1 of 2 orders. No message waits in the outbox or in a queue.":     of(2, Outbox{}, 2, 1),
-		in + "1 of 2 orders. An operator discarded 1 message.":                  of(2, Outbox{Discarded: 1}, 1, 1),
-		in + "0 of 3 orders. The route is paused, with 3 messages waiting.":     of(3, Outbox{Paused: true, Waiting: 3}, 0, 0),
-		in + "0 of 1 order. 1 message failed, with 2 blocked behind.":           of(1, Outbox{Failed: 1, Blocked: 2, Waiting: 2}, 0, 0),
-		in + "0 of 2 orders. 1 message failed, with 2 blocked behind." + moving: of(2, Outbox{Failed: 1, Blocked: 2, Waiting: 3}, 0, 0),
+		"0 of 1,000 orders reached all two services." + moving:                                  of(1000, Outbox{Waiting: 1000}, 0, 0),
+		"2 of 2 orders reached all two services." + moving:                                      of(2, Outbox{Waiting: 1}, 2, 2),
+		"1 of 3 orders reached all two services." + moving:                                      queued,
+		"3 of 4 orders reached all two services." + moving:                                      ordering,
+		"1 of 2 orders reached all two services. No message waits in the outbox or in a queue.": of(2, Outbox{}, 2, 1),
+		"1 of 2 orders reached all two services. An operator discarded 1 message.":              of(2, Outbox{Discarded: 1}, 1, 1),
+		"0 of 3 orders reached all two services. The route is paused, with 3 messages waiting.": of(3, Outbox{Paused: true, Waiting: 3}, 0, 0),
+		"0 of 1 order reached all two services. 1 message failed, blocking 2 more.":             of(1, Outbox{Failed: 1, Blocked: 2, Waiting: 2}, 0, 0),
+		"0 of 2 orders reached all two services. 1 message failed, blocking 2 more." + moving:   of(2, Outbox{Failed: 1, Blocked: 2, Waiting: 3}, 0, 0),
 	} {
 		if got := v.Verdict(); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -67,7 +67,7 @@ func TestStream(t *testing.T) {
 		s.view.Latest = []Order{{ID: "an-order", Customer: "a\r\ndata: b", Services: []Passing{{}, {}}}}
 		s.hops = append(s.hops, Hop{"an-order", "commit"})
 	})
-	first.await("figures", `"verdict":"In all two services: 1 of 2 orders. No message waits in the outbox or in a queue."`)
+	first.await("figures", `"verdict":"1 of 2 orders reached all two services. No message waits in the outbox or in a queue."`)
 	first.await("latest", "an-order")
 	second := watch(t, server)
 	second.await("figures", `"placed":"2"`)

@@ -54,7 +54,7 @@ func (v *View) Verdict() string {
 	case v.settled():
 		return fmt.Sprintf("Nothing is lost: %s in %s, each once.", plural(v.Orders, "order"), everybody)
 	}
-	reached := fmt.Sprintf("In %s: %s of %s.", everybody, number(least), plural(v.Orders, "order"))
+	reached := fmt.Sprintf("%s of %s reached %s.", number(least), plural(v.Orders, "order"), everybody)
 	return reached + " " + strings.Join(v.rest(), " ")
 }
 
@@ -62,7 +62,7 @@ func (v *View) Verdict() string {
 func (v *View) rest() (sentences []string) {
 	o := v.Outbox
 	if o.Failed > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s failed, with %s blocked behind.", plural(o.Failed, "message"), number(o.Blocked)))
+		sentences = append(sentences, fmt.Sprintf("%s failed, blocking %s more.", plural(o.Failed, "message"), number(o.Blocked)))
 	}
 	if o.Discarded > 0 {
 		sentences = append(sentences, "An operator discarded "+plural(o.Discarded, "message")+".")

@@ -165,6 +165,15 @@ func TestPoison(t *testing.T) {
 		b.await(figureIs("queued-"+name, number(s.orders()+1)))
 	}
 	b.shoot("poison")
+	b.keepLooks("demo-poison", desktop)
+	letters := newTab(t, phone)
+	letters.visit(eval[string](b, `document.querySelector(".dead-letters a").href`))
+	letters.audit("dead letters")
+	letters.keepLooks("demo-dead-letters", phone)
+	letters.press("button")
+	letters.until(`location.pathname === "/"`)
+	letters.leave()
+	b.await(figureIs("dead-search", "0"))
 	s.settle(b, s.orders())
 }
 

@@ -94,7 +94,7 @@ func TestDemoFailsAndRepairsAMessage(t *testing.T) {
 		d := startDemo(t, databaseFlags(url)...)
 		refused := d.failOne()
 		d.post(valid).order(t) // another key passes
-		d.says("verdict", "In all four services: 1 of 2 orders. 1 message failed, with 2 blocked behind.")
+		d.says("verdict", "1 of 2 orders reached all four services. 1 message failed, blocking 2 more.")
 		d.says("waiting", "1 failed, 2 waiting")
 		d.shows("/dashboard/failures", "InvalidParameter")
 		d.shows("/orders/"+refused+"/message", `(?s)order\.created.*InvalidParameter`)
@@ -108,6 +108,7 @@ func TestDemoFailsAndRepairsAMessage(t *testing.T) {
 			t.Errorf("the outcome: %s", got)
 		}
 		d.says("verdict", "Nothing is lost: 2 orders in all four services, each once.")
+		d.says("commits", "4")
 		d.says("delivered-search", "4")
 		d.says("repeats-search", "0")
 		d.Stop()
@@ -124,7 +125,7 @@ func TestDemoShowsTheOutbox(t *testing.T) {
 		if got := d.outcome("fail-message"); !strings.HasPrefix(got, "The message was discarded") {
 			t.Errorf("the outcome: %s", got)
 		}
-		d.says("verdict", "In all four services: 0 of 1 order. An operator discarded 1 message.")
+		d.says("verdict", "0 of 1 order reached all four services. An operator discarded 1 message.")
 		d.shows("/", `refused-.*>discarded<`)
 		d.begin("deliver-twice") // it does not miss the discarded order
 		d.outcome("deliver-twice")
@@ -137,13 +138,13 @@ func TestDemoShowsTheOutbox(t *testing.T) {
 		d.Stop()
 		d = startDemo(t, args...)
 		d.says("waiting", "3 waiting")
-		d.says("verdict", "In all four services: 1 of 5 orders. An operator discarded 1 message. The route is paused, with 3 messages waiting.")
+		d.says("verdict", "1 of 5 orders reached all four services. An operator discarded 1 message. The route is paused, with 3 messages waiting.")
 		d.begin("kill-relay")
 		if got := d.outcome("kill-relay"); !strings.Contains(got, "the route is paused") {
 			t.Errorf("the outcome: %s", got)
 		}
 		d.operate("resume", "orders").must(t)
-		d.says("verdict", "In all four services: 4 of 5 orders. An operator discarded 1 message.")
+		d.says("verdict", "4 of 5 orders reached all four services. An operator discarded 1 message.")
 		d.Stop()
 	})
 }

@@ -51,6 +51,7 @@ func (o Order) Complete() bool {
 // Counts are the numbers of this run.
 type Counts struct {
 	Committed int // orders
+	Later     int // committed events that follow an order's first
 	Taken     int // publishes begun, repeats included
 	Sent      int // publishes acknowledged, repeats included
 	Open      int // orders committed that some service is not done with
@@ -125,6 +126,14 @@ func (j *Journal) Committed(id, customer string, amountCents int64) {
 		j.counts.Committed++
 		j.counts.Open++
 		j.check(o) // the rest can be faster than this note
+		j.pass(Passage{Order: id, Hop: Commit})
+	})
+}
+
+// CommittedLater notes that a later event of an order was committed just now.
+func (j *Journal) CommittedLater(id string) {
+	j.update(func(time.Time) {
+		j.counts.Later++
 		j.pass(Passage{Order: id, Hop: Commit})
 	})
 }
