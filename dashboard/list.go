@@ -91,7 +91,7 @@ func (d *Dashboard) searchMessages(ctx context.Context, q url.Values, query admi
 	}
 	query.Limit = int(limit)
 	for _, word := range adminview.Words(q["after"]) {
-		place, err := admin.ParseSearchPosition(word)
+		place, err := admin.ParsePlace(word)
 		if err != nil {
 			return messageList{}, refuse(http.StatusBadRequest, "after: %w", err)
 		}

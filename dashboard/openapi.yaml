@@ -531,7 +531,7 @@ components:
         dropped: {$ref: "#/components/schemas/Fate"}
         class: {type: string}
         queued: {type: boolean, description: "An operator has retried these messages"}
-        text: {type: string, description: "What the errors have in common, with # for the ids, numbers and other values that differ"}
+        text: {type: string, description: "The error without ids and numbers"}
         count: {type: integer, format: int64}
         first_at: {type: string, format: date-time}
         last_at: {type: string, format: date-time}

@@ -161,8 +161,8 @@ func (f *Found) add(action Action, item *Item) {
 // in returns where the message was during the dry run. A reshard may have moved it since, with its number.
 func (f *Found) in(item *Item) foundIn { return foundIn{item.Route, item.Shard % f.shards} }
 
-func (s foundSet) has(at foundIn, item *Item) bool {
-	all := s[at]
+func (f *Found) has(set foundSet, item *Item) bool {
+	all := set[f.in(item)]
 	i, found := slices.BinarySearchFunc(all, item.Seq, func(m foundMessage, seq int64) int { return cmp.Compare(m.seq, seq) })
 	return found && all[i].id == item.ID
 }

@@ -178,8 +178,8 @@ var (
 	maskedAddress = regexp.MustCompile(`\b[a-z]+://[\[\]#:]+(?:/\S*)?: `)
 )
 
-// Title returns a human-readable description of the group. It is the Text, or the Error
-// if there is none, with the reason first. For a webhook that is the HTTP status, followed by
+// Title returns a human-readable description of the group. It is what its errors have in
+// common, with the reason first. For a webhook that is the HTTP status, followed by
 // the response body.
 func (g *Group) Title() string {
 	if g.Queued {
@@ -191,7 +191,7 @@ func (g *Group) Title() string {
 	if g.Error == coverage.DroppedError { // a stored marker
 		return "its topic was removed from the route before it was sent"
 	}
-	return reasonFirst(cmp.Or(g.Text, g.Error))
+	return reasonFirst(cmp.Or(g.Common, g.Error, g.Text))
 }
 
 // reasonFirst moves a webhook's answer to the front of an error.

@@ -34,13 +34,15 @@ func FuzzWithoutNumbers(f *testing.F) {
 	})
 }
 
-func TestCauseKeepsTheHTTPStatus(t *testing.T) {
+func TestGroupShowsTheHTTPStatus(t *testing.T) {
 	for text, want := range map[string]string{
 		`hook/7: the receiver answered 403 Forbidden: "user 12"`: `hook/#: the receiver answered 403 Forbidden: "user #"`,
 		`the receiver answered 520: "it answered 404 Not Found"`: `the receiver answered #: "it answered # Not Found"`,
 	} {
-		if got := groupText(text); got != want {
-			t.Errorf("%q becomes %q, want %q", text, got, want)
+		c, m := groupCounter{index: map[groupKey]int{}}, Item{}
+		m.Error = text
+		if c.add(&m); c.all.Groups[0].Text != want {
+			t.Errorf("%q becomes %q, want %q", text, c.all.Groups[0].Text, want)
 		}
 	}
 }
@@ -71,10 +73,10 @@ func TestOneFailureIsOneCause(t *testing.T) {
 		`Duplicate entry '#' for key 'users.name'`:                                                     names,
 	} {
 		c := groupCounter{index: map[groupKey]int{}}
-		for i, value := range values {
+		for _, value := range values {
 			var m Item
 			m.Error = strings.Replace(form, "#", value, 1)
-			if c.add(&m); len(c.all.Groups) != 1 || i > 0 && c.all.Groups[0].Text != form || c.all.Groups[0].Cause != m.Cause() {
+			if c.add(&m); len(c.all.Groups) != 1 || c.all.Groups[0].Text != form || c.all.Groups[0].Cause != m.Cause() {
 				t.Fatalf("after %q: %+v", m.Error, c.all.Groups)
 			}
 		}

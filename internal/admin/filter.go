@@ -26,16 +26,11 @@ func (p Place) String() string { return strconv.Itoa(p.Shard) + "/" + strconv.Fo
 
 // ParsePlace parses a message reference written as SHARD/NUMBER, such as 2/4711. It returns an
 // error for any other text.
-func ParsePlace(text string) (Place, error) { return parsePlace(text, 1) }
-
-// ParseSearchPosition parses an element of NewestPage.Next, whose number may be 0.
-func ParseSearchPosition(text string) (Place, error) { return parsePlace(text, 0) }
-
-func parsePlace(text string, lowest uint64) (Place, error) {
+func ParsePlace(text string) (Place, error) {
 	shard, seq, found := strings.Cut(text, "/")
 	a, err1 := strconv.ParseUint(shard, 10, 16)
 	b, err2 := strconv.ParseUint(seq, 10, 63)
-	if !found || err1 != nil || err2 != nil || b < lowest {
+	if !found || err1 != nil || err2 != nil || b == 0 {
 		return Place{}, fmt.Errorf("%q is not a message reference: write SHARD/NUMBER, such as 2/4711", text)
 	}
 	return Place{Shard: int(a), Seq: int64(b)}, nil

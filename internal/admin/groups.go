@@ -26,9 +26,11 @@ type Group struct {
 	Dropped Fate `json:"dropped,omitempty"`
 	// Queued means that an operator has retried the messages. They have no Class, Text or Error.
 	Queued bool `json:"queued,omitempty"`
-	// Text is what the errors have in common. It has "#" for the ids, numbers and other values that differ.
-	Text  string `json:"text"`
-	Count int64  `json:"count"`
+	// Text is the error, with "#" for ids, numbers and other values. An HTTP status is preserved.
+	Text string `json:"text"`
+	// Common is like Text, but keeps the values that all errors share.
+	Common string `json:"-"`
+	Count  int64  `json:"count"`
 	// First and Last are when the first and the last message entered the state.
 	First time.Time `json:"first_at,omitzero"`
 	Last  time.Time `json:"last_at,omitzero"`
@@ -114,12 +116,12 @@ func (c *groupCounter) add(m *Item) {
 		c.index[key] = i
 		c.all.Groups = append(c.all.Groups, Group{
 			Route: m.Route, State: m.State, Cause: m.Cause(), Class: class, Dropped: m.Dropped, Queued: m.Queued,
-			Text: text, First: m.ChangedAt,
+			Text: groupText(text), Common: text, First: m.ChangedAt,
 		})
 	}
 	g := &c.all.Groups[i]
 	g.Count++
-	g.Text = commonText(key.text, g.Text, text)
+	g.Common = commonText(key.text, g.Common, text)
 	if m.ChangedAt.Before(g.First) {
 		g.First = m.ChangedAt
 	}

@@ -107,7 +107,7 @@ func (a messageSource) walk(ctx context.Context, f Filter, after *Ref, limit fun
 	if len(f.IDs) > 0 || len(f.Places) > 0 {
 		return a.walkPlaces(ctx, f, layout, routes, after, each)
 	}
-	if f.needsError() && len(f.States) == 0 { // spares the sent messages, which have no error
+	if f.byError() && len(f.States) == 0 { // spares the sent messages, which have no error
 		f.States = statesWithErrors
 	}
 	look := limit() // grows while few messages fit

@@ -65,8 +65,8 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 				result.Forgotten++
 			}
 		}
-		if left == "" && r.Among != nil && !r.Among.messages.has(r.Among.in(&items[i]), &items[i]) {
-			if !r.Among.givenUp.has(r.Among.in(&items[i]), &items[i]) {
+		if left == "" && r.Among != nil && !r.Among.has(r.Among.messages, &items[i]) {
+			if !r.Among.has(r.Among.givenUp, &items[i]) {
 				continue
 			}
 			if !isGivenUp(&items[i]) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/postrider/postrider/internal/storage/stored"
@@ -33,19 +34,22 @@ type NewestQuery struct {
 // NewestPage is the answer to a NewestQuery.
 type NewestPage struct {
 	Messages []Item
-	// Next has the highest sequence number of each shard that is still to be searched, or 0. It has all
-	// shards, so that the search can continue after a reshard. It is nil on the last page.
+	// Next has the highest sequence number of each shard that is still to be searched, and last the
+	// number of shards, under countOfShards. It is nil on the last page.
 	Next []Place
 	// Looked is the number of messages that Newest has examined. A page ends at about DefaultLook,
 	// counted as in Query.Look.
 	Looked int
 }
 
+// countOfShards is not a shard. With the number of shards, a search can continue after a reshard.
+const countOfShards = math.MaxUint16
+
 // Newest is like List, but begins with the newest messages of all routes. Each shard is in order, and
 // so is each page. But a page may have a message of a quiet shard that is older than some on the next
 // page. For parked and pending messages List is much faster, because it has an index.
 func (a *Admin) Newest(ctx context.Context, q NewestQuery) (NewestPage, error) {
-	shards, routes, err := a.beginSearch(ctx, &q)
+	shards, layout, routes, err := a.beginSearch(ctx, &q)
 	if err != nil {
 		return NewestPage{}, err
 	}
@@ -60,6 +64,9 @@ func (a *Admin) Newest(ctx context.Context, q NewestQuery) (NewestPage, error) {
 			looked, work = looked+n, work+shards[i].work
 		}
 		page, full := mergeShards(slices.Clone(shards), limit, q.ByMessage)
+		if page.Next != nil {
+			page.Next = append(page.Next, Place{countOfShards, int64(layout.Shards)})
+		}
 		if page.Looked = looked; full || page.Next == nil || looked+work >= DefaultLook {
 			return page, nil
 		}
@@ -78,38 +85,46 @@ type shardSearch struct {
 	found []Item // the highest number first
 }
 
-func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shardSearch, routes []string, err error) {
+func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shardSearch, layout Layout, routes []string, err error) {
 	f := q.Filter
 	if len(f.IDs)+len(f.Places) > 0 {
-		return nil, nil, errors.New("a search for the newest messages cannot name messages")
+		return nil, layout, nil, errors.New("a search for the newest messages cannot name messages")
 	}
 	if f.selectsTimers() {
-		return nil, nil, errors.New("a search for the newest messages cannot select timers: use List")
+		return nil, layout, nil, errors.New("a search for the newest messages cannot select timers: use List")
 	}
 	if err := f.Validate(); err != nil {
-		return nil, nil, err
+		return nil, layout, nil, err
 	}
-	layout, routes, err := a.routesOf(ctx, &f)
+	layout, routes, err = a.routesOf(ctx, &f)
 	if err != nil {
-		return nil, nil, err
+		return nil, layout, nil, err
 	}
 	tails, err := a.store.Tails(ctx, layout.Shards)
 	if err != nil {
-		return nil, nil, err
+		return nil, layout, nil, err
+	}
+	from := map[int]int64{countOfShards: int64(layout.Shards)}
+	for _, p := range q.From {
+		from[p.Shard] = p.Seq
 	}
 	for shard, tail := range tails {
-		if len(q.From) > 0 {
-			tail = min(tail, continuesAt(q.From, shard))
+		if q.From != nil {
+			// A shard that a reshard has added since the previous page continues where its parent does.
+			next, unfinished := from[int(int64(shard)%from[countOfShards])]
+			if !unfinished {
+				continue
+			}
+			tail = min(tail, next)
 		}
-		if tail == 0 || f.Key != nil && *f.Key != "" && shard != stored.Shard(*f.Key, layout.Shards) {
-			shards = append(shards, shardSearch{Place: Place{Shard: shard}})
+		if f.Key != nil && *f.Key != "" && shard != stored.Shard(*f.Key, layout.Shards) {
 			continue
 		}
 		s := shardSearch{Place: Place{shard, tail}, low: tail, step: int64(pageSize(q.Limit))}
 		for _, route := range routes { // where would List begin?
 			w, err := a.scanStore(ctx, Scan{Route: route, Shard: shard, Filter: f, Look: 1, Limit: 1})
 			if err != nil {
-				return nil, nil, err
+				return nil, layout, nil, err
 			}
 			if w.Looked > 0 {
 				s.low = min(s.low, w.Last-1)
@@ -118,17 +133,7 @@ func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shard
 		shards = append(shards, s)
 	}
 	slices.SortFunc(shards, func(a, b shardSearch) int { return cmp.Compare(a.Shard, b.Shard) })
-	return shards, routes, nil
-}
-
-// continuesAt returns the number at which a search continues in a shard. A shard that a reshard has added since
-// the previous page continues where its parent does.
-func continuesAt(from []Place, shard int) int64 {
-	shardsThen := slices.MaxFunc(from, func(a, b Place) int { return cmp.Compare(a.Shard, b.Shard) }).Shard + 1
-	if i := slices.IndexFunc(from, func(p Place) bool { return p.Shard == shard%shardsThen }); i >= 0 {
-		return from[i].Seq
-	}
-	return 0
+	return shards, layout, routes, nil
 }
 
 // searchBack searches the next window of a shard. Windows grow, and without a limit where old messages
@@ -184,16 +189,11 @@ func mergeShards(shards []shardSearch, limit int, byMessage bool) (page NewestPa
 		full = taken >= limit || !byMessage && len(page.Messages) >= limit
 	}
 	for _, s := range shards {
-		next := Place{Shard: s.Shard}
 		if len(s.found) > 0 {
-			next = s.found[0].Place
+			page.Next = append(page.Next, s.found[0].Place)
 		} else if s.Seq > s.low {
-			next = s.Place
+			page.Next = append(page.Next, s.Place)
 		}
-		page.Next = append(page.Next, next)
-	}
-	if !slices.ContainsFunc(page.Next, func(p Place) bool { return p.Seq > 0 }) {
-		page.Next = nil
 	}
 	return page, full
 }

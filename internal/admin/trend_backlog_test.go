@@ -84,7 +84,7 @@ func TestAGroupShowsARealError(t *testing.T) {
 		`"{\"error\":\"\x1b[2J\"}"`:            `"{\"error\":\"\x1b[2J\"}"`,
 		`"try again"`:                          `"try again"`,
 	} {
-		g := admin.Group{Text: answered + body, Error: "of the latest message"}
+		g := admin.Group{Common: answered + body, Error: "of the latest message"}
 		if got, want := g.Title(), "500 Internal Server Error: "+want+", from http://10.0.0.1:8080/hooks"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

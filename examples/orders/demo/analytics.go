@@ -47,6 +47,11 @@ func newAnalytics(ctx context.Context, f *folder, log *slog.Logger) (*reaction, 
 	}, s, nil
 }
 
+// anOrderOf names an order that analytics lacks, which knows only its minute.
+func anOrderOf(at time.Time) string {
+	return "an order of " + at.UTC().Truncate(time.Minute).Format(time.RFC3339)
+}
+
 // auditAnalytics compares the sums of each minute, which have no orders in them
 // any more.
 func auditAnalytics(ctx context.Context, s *analytics.Service, orders []order.Order) (audit, error) {
@@ -76,7 +81,7 @@ func auditAnalytics(ctx context.Context, s *analytics.Service, orders []order.Or
 			a.wrong = append(a.wrong, fmt.Sprintf("%s: %d orders counted, but none was placed", clock, m.Orders))
 		case m.Orders < w.Orders:
 			for range w.Orders - m.Orders {
-				a.missing = append(a.missing, "an order of "+clock)
+				a.missing = append(a.missing, anOrderOf(m.Minute))
 			}
 		case m.Orders > w.Orders || m.RevenueCents.Cmp(w.RevenueCents) != 0:
 			a.wrong = append(a.wrong, fmt.Sprintf("%s: %d orders of %d cents counted, of %d orders of %d cents", clock, m.Orders, m.RevenueCents, w.Orders, w.RevenueCents))
@@ -87,7 +92,7 @@ func auditAnalytics(ctx context.Context, s *analytics.Service, orders []order.Or
 	}
 	for at, w := range want {
 		for range w.Orders {
-			a.missing = append(a.missing, "an order of "+at.Format(time.RFC3339))
+			a.missing = append(a.missing, anOrderOf(at))
 		}
 	}
 	return a, nil

@@ -23,7 +23,6 @@ import (
 	"github.com/postrider/postrider/examples/orders/page"
 	"github.com/postrider/postrider/examples/orders/web"
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/text/cmdline"
 )
 
 // Options of a run.
@@ -337,8 +336,10 @@ func (s *shop) introduce() {
 	say("")
 	say("Open the page, or place an order here:")
 	say("  curl -sS %s/orders -H 'Content-Type: application/json' -d '{\"customerId\":\"c1\",\"amountCents\":4999}'", s.url())
-	say("Look at the outbox from a terminal (`make build` puts postrider into bin/):")
-	say("  postrider status --db-file %s", cmdline.Quote(s.peers.folder.databaseURL()))
+	if s.peers.flag != "" {
+		say("Look at the outbox from a terminal (`make build` puts postrider into bin/):")
+		say("  postrider status %s", s.peers.flag)
+	}
 	say("")
 	say("Press Ctrl-C to stop.")
 	say("")

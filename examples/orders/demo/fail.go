@@ -27,8 +27,7 @@ func (s *shop) failMessage(ctx context.Context, say func(string)) (string, error
 	if err != nil {
 		return "", err
 	}
-	say("The order’s message has failed, and its two later events wait behind it. " +
-		"The broker would accept it now: find the cause in the dashboard, and retry it.")
+	say("The order’s message has failed. The broker would accept it now: find the cause in the dashboard, and retry it.")
 	unsent := func(m admin.Item) bool { return m.State != outbox.StateSent && m.State != outbox.StateDiscarded }
 	events, err := s.awaitMessages(ctx, id, repairPatience, func(all []admin.Item) bool { return !slices.ContainsFunc(all, unsent) })
 	if errors.Is(err, context.DeadlineExceeded) {

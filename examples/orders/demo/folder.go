@@ -97,7 +97,7 @@ func (f *folder) emulator() string { return filepath.Join(f.path, "aws") }
 // endMark is a file that exists between two runs, if the first has ended in order.
 func (f *folder) endMark() string { return filepath.Join(f.path, "ended") }
 
-// databaseURL is the file with the database's URL, which may have a password.
+// databaseURL is the file with the URL of the demo's own server, which has a password.
 func (f *folder) databaseURL() string { return filepath.Join(f.path, "database.url") }
 
 // topic is the folder's own at a broker that others use too.

@@ -25,6 +25,8 @@ type mailbox struct {
 	total   int
 	latest  []page.Letter
 	file    *os.File // where they are kept; nil: nowhere
+	// beforeKill is byOrder as a killed run has left it. It is nil after a run that ended in order.
+	beforeKill map[string]int
 }
 
 // kept is a mail as the file has it, one on each line.
@@ -74,6 +76,11 @@ func (b *mailbox) hook(stage mailcatcher.Stage, m mailcatcher.Mail) *mailcatcher
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.beforeKill[k.Order] > 0 {
+		// Notification repeats a mail if it is killed before it records it. The copy has the same
+		// Message-ID, by which a recipient's server can drop it.
+		return nil
+	}
 	if b.file != nil {
 		line, err := json.Marshal(k)
 		if err == nil {

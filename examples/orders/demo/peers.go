@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/examples/orders/database"
 	"github.com/postrider/postrider/examples/orders/natsserver"
 	"github.com/postrider/postrider/internal/servers/pgserver"
+	"github.com/postrider/postrider/internal/text/cmdline"
 )
 
 // peers are the servers that the shop needs: an emulated AWS, with a proxy that
@@ -33,6 +34,7 @@ type peers struct {
 	url    string // of the database
 	where  string // the database, for people
 	kind   string // its kind, for people
+	flag   string // names it to a command of postrider; empty if the user has given the URL
 }
 
 func startPeers(ctx context.Context, o Options, f *folder) (*peers, error) {
@@ -61,11 +63,8 @@ func (p *peers) start(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	p.where = where.String()
-	if p.server != nil {
-		p.where = "PostgreSQL of the demo's own"
-	}
-	if err := os.WriteFile(p.folder.databaseURL(), []byte(p.url+"\n"), 0o600); err != nil {
-		return fmt.Errorf("write the database's URL: %w", err)
+	if err := p.nameForCommands(); err != nil {
+		return err
 	}
 	if p.db, err = database.Open(ctx, where, ""); err != nil {
 		return err
@@ -81,6 +80,21 @@ func (p *peers) start(ctx context.Context, o Options) (err error) {
 	}
 	p.queues = sqs.NewFromConfig(p.aws.Config())
 	p.dynamo = dynamodb.NewFromConfig(p.aws.Config())
+	return nil
+}
+
+// nameForCommands sets flag, if the database is the demo's own.
+func (p *peers) nameForCommands() error {
+	if p.kind == "SQLite" {
+		p.flag = "--db " + cmdline.Quote(p.url)
+	}
+	if p.server == nil {
+		return nil
+	}
+	p.where, p.flag = "PostgreSQL of the demo's own", "--db-file "+cmdline.Quote(p.folder.databaseURL())
+	if err := os.WriteFile(p.folder.databaseURL(), []byte(p.url+"\n"), 0o600); err != nil {
+		return fmt.Errorf("write the database's URL: %w", err)
+	}
 	return nil
 }
 

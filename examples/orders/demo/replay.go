@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/postrider/postrider/examples/orders/event"
 	"github.com/postrider/postrider/internal/admin"
@@ -15,18 +16,9 @@ import (
 // Unlike AWS, the emulator answers before it has written its data. So it loses the last messages and
 // items if the demo is killed. The outbox still has them, and a copy does no harm.
 func (s *shop) replayLost(ctx context.Context) error {
-	r, err := s.look(ctx, s.allOrders)
-	if err != nil {
+	missing, err := s.missingOrders(ctx)
+	if err != nil || len(missing) == 0 {
 		return err
-	}
-	missing := map[string]bool{}
-	for _, service := range r.services {
-		for _, id := range service.missing {
-			missing[id] = true
-		}
-	}
-	if len(missing) == 0 {
-		return nil
 	}
 	sent, err := s.messages(ctx, admin.Filter{Type: event.TypeOrderCreated, States: []outbox.State{outbox.StateSent}})
 	if err != nil {
@@ -50,4 +42,27 @@ func (s *shop) replayLost(ctx context.Context) error {
 	}
 	fmt.Fprintf(s.Out, "The last run did not end in order, so the outbox sends %s again.\n\n", phrase.Count(int(result.Changed), "order"))
 	return nil
+}
+
+// missingOrders returns the ids of the orders that a service may lack.
+func (s *shop) missingOrders(ctx context.Context) (map[string]bool, error) {
+	r, err := s.look(ctx, s.unstoppedOrders)
+	if err != nil {
+		return nil, err
+	}
+	named := map[string]bool{}
+	for _, service := range r.services {
+		for _, name := range service.missing {
+			named[name] = true
+		}
+	}
+	orders, err := s.allOrders(ctx)
+	missing := map[string]bool{}
+	for _, o := range orders {
+		at, _ := time.Parse(event.TimeLayout, o.CreatedAt) // the order service has written it
+		if named[o.ID] || named[anOrderOf(at)] {
+			missing[o.ID] = true
+		}
+	}
+	return missing, err
 }

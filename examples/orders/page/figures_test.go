@@ -61,6 +61,7 @@ func TestVerdict(t *testing.T) {
 		"3 of 4 orders reached all two services." + moving:                                      ordering,
 		"1 of 2 orders reached all two services. No message waits in the outbox or in a queue.": of(2, Outbox{}, 2, 1),
 		"1 of 2 orders reached all two services. An operator discarded 1 message.":              of(2, Outbox{Discarded: 1}, 1, 1),
+		"0 of 1 order reached all two services. 1 message failed.":                              of(1, Outbox{Failed: 1}, 0, 0),
 		"0 of 3 orders reached all two services. The route is paused, with 3 messages waiting.": of(3, Outbox{Paused: true, Waiting: 3}, 0, 0),
 		"0 of 1 order reached all two services. 1 message failed, blocking 2 more.":             of(1, Outbox{Failed: 1, Blocked: 2, Waiting: 2}, 0, 0),
 		"0 of 2 orders reached all two services. 1 message failed, blocking 2 more." + moving:   of(2, Outbox{Failed: 1, Blocked: 2, Waiting: 3}, 0, 0),

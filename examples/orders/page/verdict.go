@@ -61,8 +61,11 @@ func (v *View) Verdict() string {
 // rest says where the other messages are.
 func (v *View) rest() (sentences []string) {
 	o := v.Outbox
-	if o.Failed > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s failed, blocking %s more.", plural(o.Failed, "message"), number(o.Blocked)))
+	switch failed := plural(o.Failed, "message") + " failed"; {
+	case o.Failed > 0 && o.Blocked > 0:
+		sentences = append(sentences, failed+", blocking "+number(o.Blocked)+" more.")
+	case o.Failed > 0:
+		sentences = append(sentences, failed+".")
 	}
 	if o.Discarded > 0 {
 		sentences = append(sentences, "An operator discarded "+plural(o.Discarded, "message")+".")

@@ -229,7 +229,7 @@ func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time
 	groups = byCause(groups)
 	if largest := groups[0]; largest.Error != "" {
 		d := descriptionOf(p.Finding)
-		d.Error, d.ErrorLabel = cmp.Or(largest.Text, largest.Error), phrase.PlainError
+		d.Error, d.ErrorLabel = cmp.Or(largest.Common, largest.Error), phrase.PlainError
 		ofCauses := " of " + phrase.Count(len(groups), "cause") + ", with " + phrase.Count(largest.Count, "message")
 		switch {
 		case all.Partial:

@@ -99,7 +99,10 @@ func TestAStoppedDemoPlacesNothing(t *testing.T) {
 	}
 	eval[bool](b, fmt.Sprintf(`document.querySelector(%s).scrollIntoView({block: "end"}); true`, quote(placeOne)))
 	b.press(placeOne)
-	b.await(`document.querySelector("#placed").innerText.includes("Placed, and committed") && ` + inSight("#placed p"))
+	b.await(`document.querySelector("#placed").innerText.includes("Placed, and committed")`)
+	if !eval[bool](b, inSight("#placed p")) {
+		t.Error("the answer is out of sight")
+	}
 	s.stop()
 	b.press(placeOne)
 	b.await(`document.querySelector("#placed").innerText.startsWith("Not placed")`)

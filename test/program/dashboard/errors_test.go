@@ -45,7 +45,9 @@ func TestSearchInAllStatesFindsTheErrorOfAnOutage(t *testing.T) {
 		c.page("messages?q=refused", 200, "1 message,")
 		withoutError := "GET /messages?cause=" + new(admin.Standing).Cause()
 		c.api(withoutError+"&state=pending", "", 200, "unread")
-		c.api(withoutError, "", 200, "unread")
+		if got := c.api(withoutError, "", 200, "unread"); strings.Contains(got, `"sent"`) {
+			t.Errorf("a sent message has no cause: %s", got)
+		}
 	})
 }
 
@@ -64,6 +66,9 @@ func TestGroupsShowWhatTheirErrorsShare(t *testing.T) {
 
 	groups := decode[admin.Groups](c, c.api("GET /failures", "", 200)).Groups
 	for _, g := range groups {
+		if strings.Contains(g.Text, "9000") {
+			t.Errorf("scripts rely on a text without values: %s", g.Text)
+		}
 		c.says(o, "discard --yes --cause "+g.Cause)
 	}
 	audit := c.page("audit", 200, "#2 discard") + c.says(o, "audit")

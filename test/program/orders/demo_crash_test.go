@@ -23,20 +23,28 @@ func TestDemoSurvivesAClosedTerminal(t *testing.T) {
 	run(t, environment(t), "orders", "demo", "--keep", dir, "--exit").expect(t, 30)
 }
 
-// The emulator loses what it has not written when it is killed. Here that is everything.
+// A kill loses what the emulator has not written: items, and messages that a service has not handled
+// yet. It can also come between a mail and its record. Deleted files stand for each of these.
 func TestDemoReplaysWhatAKillHasLost(t *testing.T) {
 	t.Parallel()
+	const whole = "Nothing is lost: 5 orders in all four services, each once."
 	dir := keepDir(t)
 	d := startDemo(t, "--keep", dir, "--orders", "5")
-	d.says("verdict", "Nothing is lost: 5 orders in all four services, each once.")
-	d.Kill()
-	if err := os.RemoveAll(filepath.Join(dir, "sqlite", "aws")); err != nil {
-		t.Fatal(err)
+	d.says("verdict", whole)
+	for _, lost := range [][]string{{"aws"}, {"aws/sqs.json", "analytics.db*"}, {"aws", "notification.db*"}} {
+		d.Kill()
+		for _, pattern := range lost {
+			files, _ := filepath.Glob(filepath.Join(dir, "sqlite", pattern))
+			for _, file := range files {
+				if err := os.RemoveAll(file); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		d = startDemo(t, "--keep", dir)
+		d.says("verdict", whole)
 	}
-	got := run(t, environment(t), "orders", "demo", "--keep", dir, "--exit").must(t)
-	if rows := got.table(t); rows["fulfilments"] != 5 || rows["mails"] != 5 {
-		t.Errorf("%s", got.stdout)
-	}
+	d.Stop()
 }
 
 func TestDemoShowsAStoppedDatabase(t *testing.T) {

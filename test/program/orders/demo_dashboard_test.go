@@ -15,26 +15,35 @@ import (
 type demo struct {
 	*shop
 	*programs.Process
-	// file has the database's URL. The demo prints it in a command.
-	file string
+	database string // its URL
 }
 
 func startDemo(t *testing.T, args ...string) *demo {
 	t.Helper()
 	running := programs.Start(t, environment(t, "TMPDIR="+keepDir(t)), "orders", append([]string{"demo", "--addr", "127.0.0.1:0"}, args...)...)
 	d := &demo{shop: &shop{t: t, url: running.Said("  orders        ")}, Process: running}
+	d.database = running.Said("  database      ")
 	running.Said("Ctrl-C")
 	d.shows("/", `data-part="relay" data-state="(running|held)"`)
 	return d
 }
 
-// operate runs a command of postrider on the database that the demo has named.
+// startDemoOn starts a demo on a database of onEach. For SQLite the demo makes its own.
+func startDemoOn(t *testing.T, url string, args ...string) *demo {
+	t.Helper()
+	kind, _, _ := strings.Cut(url, ":")
+	if kind == "sqlite" {
+		return startDemo(t, args...)
+	}
+	d := startDemo(t, append(args, "--"+kind, url)...)
+	d.database = url
+	return d
+}
+
+// operate runs a command of postrider on the demo's database.
 func (d *demo) operate(args ...string) outcome {
 	d.t.Helper()
-	if d.file == "" {
-		d.file = d.Said("  postrider status --db-file ")
-	}
-	return run(d.t, environment(d.t), "postrider", append(args, "--db-file", d.file)...)
+	return run(d.t, environment(d.t, "POSTRIDER_DB="+d.database), "postrider", args...)
 }
 
 // shows waits until the page at path matches the pattern, and returns the submatches.
@@ -79,19 +88,11 @@ func (s *shop) failOne() string {
 	return s.shows("/", `title="([0-9a-f-]{36})"><code>[^<]*</code></a></td><td class="customer"><span class="clamp">refused-.*>failed<`)[1]
 }
 
-// databaseFlags are the demo's for a database of onEach.
-func databaseFlags(url string) []string {
-	if kind, _, _ := strings.Cut(url, ":"); kind != "sqlite" {
-		return []string{"--" + kind, url}
-	}
-	return nil
-}
-
 // A visitor breaks an order, finds the cause in the dashboard, and repairs it.
 func TestDemoFailsAndRepairsAMessage(t *testing.T) {
 	t.Parallel()
 	onEach(t, func(t *testing.T, url string) {
-		d := startDemo(t, databaseFlags(url)...)
+		d := startDemoOn(t, url)
 		refused := d.failOne()
 		d.post(valid).order(t) // another key passes
 		d.says("verdict", "1 of 2 orders reached all four services. 1 message failed, blocking 2 more.")
@@ -115,38 +116,45 @@ func TestDemoFailsAndRepairsAMessage(t *testing.T) {
 	})
 }
 
-// The page shows what the outbox has, whoever has changed it, and also after a restart.
+// The page shows the outbox's backlog, also one from before its start.
 func TestDemoShowsTheOutbox(t *testing.T) {
 	t.Parallel()
-	onOne(t, func(t *testing.T, url string) {
-		args := append(databaseFlags(url), "--keep", keepDir(t))
-		d := startDemo(t, args...)
-		d.operate("discard", "--key", d.failOne(), "--state", "failed", "--yes").must(t)
-		if got := d.outcome("fail-message"); !strings.HasPrefix(got, "The message was discarded") {
-			t.Errorf("the outcome: %s", got)
+	onEach(t, func(t *testing.T, url string) {
+		keep := keepDir(t)
+		d := startDemoOn(t, url, "--plain", "--keep", keep)
+		d.operate("pause", "orders").must(t)
+		d.Stop() // the next relay is sure to know of the pause
+		d = startDemoOn(t, url, "--plain", "--keep", keep)
+		for range 3 {
+			d.post(valid).order(t)
 		}
-		d.says("verdict", "0 of 1 order reached all four services. An operator discarded 1 message.")
-		d.shows("/", `refused-.*>discarded<`)
-		d.begin("deliver-twice") // it does not miss the discarded order
-		d.outcome("deliver-twice")
+		d.Stop()
 
-		// After the first restart the relay is sure to know of the pause.
-		d.operate("pause", "orders", "--note", "to try it").must(t)
-		d.Stop()
-		d = startDemo(t, append(args, "--orders", "3")...)
-		d.Said("3 orders placed")
-		d.Stop()
-		d = startDemo(t, args...)
-		d.says("waiting", "3 waiting")
-		d.says("verdict", "1 of 5 orders reached all four services. An operator discarded 1 message. The route is paused, with 3 messages waiting.")
+		d = startDemoOn(t, url, "--plain", "--keep", keep, "--orders", "1")
+		d.says("waiting", "4 waiting")
+		d.says("verdict", "0 of 4 orders reached fulfilment. The route is paused, with 4 messages waiting.")
 		d.begin("kill-relay")
 		if got := d.outcome("kill-relay"); !strings.Contains(got, "the route is paused") {
 			t.Errorf("the outcome: %s", got)
 		}
 		d.operate("resume", "orders").must(t)
-		d.says("verdict", "4 of 5 orders reached all four services. An operator discarded 1 message.")
+		d.says("verdict", "Nothing is lost: 4 orders in fulfilment, each once.")
 		d.Stop()
 	})
+}
+
+func TestDemoShowsADiscardedOrder(t *testing.T) {
+	t.Parallel()
+	d := startDemo(t)
+	run(t, environment(t), "postrider", "discard", "--key", d.failOne(), "--state", "failed", "--yes", "--db", d.Said("  postrider status --db ")).must(t)
+	if got := d.outcome("fail-message"); !strings.HasPrefix(got, "The message was discarded") {
+		t.Errorf("the outcome: %s", got)
+	}
+	d.says("verdict", "0 of 1 order reached all four services. An operator discarded 1 message.")
+	d.shows("/", `refused-.*>discarded<`)
+	d.begin("deliver-twice") // it does not miss the discarded order
+	d.outcome("deliver-twice")
+	d.Stop()
 }
 
 // The dashboard has no login, so the pages of other sites must not reach it under their own names.

@@ -123,7 +123,8 @@ func TestDemoKeepsAndContinues(t *testing.T) {
 			running.Said("Ctrl-C")
 			o := s.post(valid).order(t)
 			running.Said("order " + o.ID)
-			run(t, env, "postrider", "status", "--db-file", running.Said("  postrider status --db-file ")).must(t)
+			flag := running.Said("  postrider status ")
+			run(t, env, "postrider", "status", flag, running.Said("  postrider status "+flag+" ")).must(t)
 			second := run(t, env, "orders", demo("--exit")...)
 			if second.code != 2 {
 				t.Errorf("a second demo on the same folder: exit code %d\n%s", second.code, second.stderr)
