@@ -159,11 +159,10 @@ func (s *shop) build(ctx context.Context) (err error) {
 	if s.dashboard, err = newDashboard(store); err != nil {
 		return err
 	}
-	if !s.peers.folder.whole {
+	if !s.peers.folder.temporary {
 		if err := s.replayLost(ctx); err != nil {
 			return err
 		}
-		s.peers.folder.whole = true
 	}
 	s.watch = newWatch(s)
 	_ = s.watch.refresh(ctx) // so that the first page is true; its run reports errors

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -26,15 +27,6 @@ const (
 func (p *peers) flush(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
-	queues, err := p.queues.ListQueues(ctx, &sqs.ListQueuesInput{})
-	if err != nil {
-		return fmt.Errorf("list the queues: %w", err)
-	}
-	for _, queue := range queues.QueueUrls {
-		if err := p.bringBack(ctx, queue); err != nil {
-			return err
-		}
-	}
 	for range 2 {
 		before, err := snapshots(p.folder.emulator())
 		if err != nil {
@@ -91,4 +83,16 @@ func awaitNewer(ctx context.Context, dir string, before snapshotTimes) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// changeQueues makes a change that leaves the queues as they were.
+func (p *peers) changeQueues(ctx context.Context) error {
+	made, err := p.queues.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String("flush")})
+	if err != nil {
+		return fmt.Errorf("create a queue: %w", err)
+	}
+	if _, err := p.queues.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: made.QueueUrl}); err != nil {
+		return fmt.Errorf("delete a queue: %w", err)
+	}
+	return nil
 }

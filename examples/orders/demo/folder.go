@@ -25,8 +25,6 @@ type folder struct {
 	path      string
 	temporary bool
 	lock      *os.File
-	// whole: the emulator's data is complete. It is not after a run that did not end in order.
-	whole bool
 }
 
 // open makes or reuses the folder of a run. It starts this program anew where
@@ -41,7 +39,7 @@ func open(o Options) (*folder, error) {
 		if err != nil {
 			return nil, fmt.Errorf("create a folder for the demo's data: %w", err)
 		}
-		return &folder{path: path, temporary: true, whole: true}, nil
+		return &folder{path: path, temporary: true}, nil
 	}
 	// What is in the emulator and at the broker belongs to what is in the database, so
 	// each kind of them has a folder of its own.
@@ -72,7 +70,6 @@ func open(o Options) (*folder, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
-	f.whole = os.Remove(f.endMark()) == nil
 	return f, nil
 }
 
@@ -93,9 +90,6 @@ func restartWith(dir string) error {
 }
 
 func (f *folder) emulator() string { return filepath.Join(f.path, "aws") }
-
-// endMark is a file that exists between two runs, if the first has ended in order.
-func (f *folder) endMark() string { return filepath.Join(f.path, "ended") }
 
 // databaseURL is the file with the URL of the demo's own server, which has a password.
 func (f *folder) databaseURL() string { return filepath.Join(f.path, "database.url") }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -24,9 +25,8 @@ type mailbox struct {
 	byOrder map[string]int // how many mails
 	total   int
 	latest  []page.Letter
-	file    *os.File // where they are kept; nil: nowhere
-	// beforeKill is byOrder as a killed run has left it. It is nil after a run that ended in order.
-	beforeKill map[string]int
+	file    *os.File       // where they are kept; nil: nowhere
+	earlier map[string]int // byOrder as earlier runs have left it
 }
 
 // kept is a mail as the file has it, one on each line.
@@ -61,7 +61,7 @@ func openMailbox(path string) (*mailbox, error) {
 	if err := lines.Err(); err != nil {
 		return nil, errors.Join(fmt.Errorf("read the mailbox: %w", err), file.Close())
 	}
-	b.file = file
+	b.file, b.earlier = file, maps.Clone(b.byOrder)
 	return b, nil
 }
 
@@ -76,7 +76,7 @@ func (b *mailbox) hook(stage mailcatcher.Stage, m mailcatcher.Mail) *mailcatcher
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.beforeKill[k.Order] > 0 {
+	if b.earlier[k.Order] > 0 {
 		// Notification repeats a mail if it is killed before it records it. The copy has the same
 		// Message-ID, by which a recipient's server can drop it.
 		return nil

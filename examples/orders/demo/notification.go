@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/inboxdb"
@@ -24,9 +23,6 @@ func newMail(f *folder) (m *mail, err error) {
 	m = &mail{}
 	if m.box, err = openMailbox(f.mails()); err != nil {
 		return nil, err
-	}
-	if !f.whole {
-		m.box.beforeKill = maps.Clone(m.box.byOrder)
 	}
 	// The box keeps them.
 	if m.catcher, err = mailcatcher.Start(mailcatcher.Options{Keep: 1}); err != nil {

@@ -112,7 +112,7 @@ func (p *peers) close() error {
 	}
 	if p.aws != nil {
 		if !p.folder.temporary {
-			errs = append(errs, p.keep())
+			errs = append(errs, p.flush(context.Background()))
 		}
 		p.aws.Close()
 	}
@@ -123,12 +123,4 @@ func (p *peers) close() error {
 		errs = append(errs, p.server.Close())
 	}
 	return errors.Join(errs...)
-}
-
-// keep has the emulator write its data, and marks the folder if nothing is missing in it.
-func (p *peers) keep() error {
-	if err := p.flush(context.Background()); err != nil || !p.folder.whole {
-		return err
-	}
-	return os.WriteFile(p.folder.endMark(), nil, 0o600)
 }

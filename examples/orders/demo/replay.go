@@ -2,9 +2,11 @@ package demo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/examples/orders/demo/relayprocess"
 	"github.com/postrider/postrider/examples/orders/event"
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/text/phrase"
@@ -13,15 +15,16 @@ import (
 
 // replayLost sends the orders again that a service lacks, although the broker has accepted them.
 //
-// Unlike AWS, the emulator answers before it has written its data. So it loses the last messages and
-// items if the demo is killed. The outbox still has them, and a copy does no harm.
+// Unlike AWS, the emulator answers before it has written its data, and it never writes the messages
+// that a service has in hand. So an earlier run may have lost some, above all one that was killed. The
+// outbox still has them, and a copy does no harm.
 func (s *shop) replayLost(ctx context.Context) error {
 	missing, err := s.missingOrders(ctx)
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	sent, err := s.messages(ctx, admin.Filter{Type: event.TypeOrderCreated, States: []outbox.State{outbox.StateSent}})
-	if err != nil {
+	sent, err := s.messages(ctx, admin.Filter{Route: relayprocess.Route, Type: event.TypeOrderCreated, States: []outbox.State{outbox.StateSent}})
+	if err != nil && !errors.Is(err, admin.ErrNoRoute) { // no relay may have started yet
 		return err
 	}
 	var lost []admin.Place
@@ -34,13 +37,13 @@ func (s *shop) replayLost(ctx context.Context) error {
 		return nil
 	}
 	result, err := s.admin.Act(ctx, admin.Request{
-		Action: admin.Replay, Filter: admin.Filter{Places: lost},
-		By: "demo", Note: "The last run did not end in order, and a service lacks these orders.",
+		Action: admin.Replay, Filter: admin.Filter{Route: relayprocess.Route, Places: lost},
+		By: "demo", Note: "A service lacks these orders after a restart.",
 	})
 	if err != nil {
 		return fmt.Errorf("replay what the emulator has lost: %w", err)
 	}
-	fmt.Fprintf(s.Out, "The last run did not end in order, so the outbox sends %s again.\n\n", phrase.Count(int(result.Changed), "order"))
+	fmt.Fprintf(s.Out, "A service lacks orders of an earlier run, so the outbox sends %s again.\n\n", phrase.Count(int(result.Changed), "order"))
 	return nil
 }
 

@@ -20,7 +20,10 @@ func TestDemoSurvivesAClosedTerminal(t *testing.T) {
 	if code := d.Code(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	run(t, environment(t), "orders", "demo", "--keep", dir, "--exit").expect(t, 30)
+	got := run(t, environment(t), "orders", "demo", "--keep", dir, "--exit").must(t)
+	if rows := got.table(t); rows["orders"] != 30 || rows["mails"] != 30 {
+		t.Errorf("%s", got.stdout)
+	}
 }
 
 // A kill loses what the emulator has not written: items, and messages that a service has not handled

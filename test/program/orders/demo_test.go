@@ -151,16 +151,22 @@ func TestDemoStoppedHalfWay(t *testing.T) {
 	if rows["orders"] == 0 {
 		t.Errorf("no orders\n%s", got.stdout)
 	}
-	got.expect(t, rows["orders"])
+	got.must(t) // a replay may repeat what was still in a queue, so there can be duplicates
 }
 
-// An emulated AWS that lost its data makes the demo say what is missing.
+// If the emulated AWS has lost its data, and the outbox its sent messages, the demo says what is missing.
 func TestDemoSaysWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	env, dir := environment(t), keepDir(t)
 	run(t, env, "orders", "demo", "--keep", dir, "--orders", "15", "--exit").expect(t, 15)
 	for _, file := range []string{"sqs.json", "dynamodb.json"} {
 		if err := os.Remove(filepath.Join(dir, "sqlite", "aws", file)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	outbox := openShop(t, "sqlite:"+filepath.Join(dir, "sqlite", "orders.db"))
+	for _, table := range outbox.logTables {
+		if _, err := outbox.db.Exec("DELETE FROM " + table); err != nil {
 			t.Fatal(err)
 		}
 	}
