@@ -1,7 +1,7 @@
 // Package demo runs the whole shop: order service, relay, the services that
-// react to orders, their databases, an AWS emulator, Postrider's dashboard, and a page that shows all
-// of it. Everything is in one process but for the relay, which has one of its
-// own so that it can be killed.
+// react to orders, their databases, an AWS emulator, Postrider's dashboard, and
+// a page that shows all of it. Everything is in one process but for the relay,
+// which has one of its own so that it can be killed.
 package demo
 
 import (

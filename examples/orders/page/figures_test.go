@@ -46,19 +46,19 @@ func TestVerdict(t *testing.T) {
 		}
 		return v
 	}
-	queued, ordering, away := of(3, Outbox{}, 3, 1), of(4, Outbox{}, 3, 3), of(2, Outbox{}, 2, 2)
+	queued, ordering, away := of(3, Outbox{}, 3, 1), of(4, Outbox{}, 4, 4), of(2, Outbox{}, 2, 2)
 	queued.Services[1].Waiting, ordering.Ordering, away.Database, away.DatabaseAway = 2, true, "MySQL", true
 	const moving = " More messages are on their way."
 	for want, v := range map[string]*View{
 		"No order yet.": of(0, Outbox{}, 0, 0),
 		"Nothing is lost: 2 orders in all two services, each once.":                               of(2, Outbox{}, 2, 2),
 		"1 more than ordered: something took effect twice.":                                       of(2, Outbox{}, 3, 2),
-		"MySQL does not answer, so no order can be placed. The numbers are from its last answer.": away,
+		"MySQL does not answer, so no order can be placed. Its numbers are from its last answer.": away,
 
 		"0 of 1,000 orders reached all two services." + moving:                                  of(1000, Outbox{Waiting: 1000}, 0, 0),
 		"2 of 2 orders reached all two services." + moving:                                      of(2, Outbox{Waiting: 1}, 2, 2),
 		"1 of 3 orders reached all two services." + moving:                                      queued,
-		"3 of 4 orders reached all two services." + moving:                                      ordering,
+		"4 of 4 orders reached all two services." + moving:                                      ordering,
 		"1 of 2 orders reached all two services. No message waits in the outbox or in a queue.": of(2, Outbox{}, 2, 1),
 		"1 of 2 orders reached all two services. An operator discarded 1 message.":              of(2, Outbox{Discarded: 1}, 1, 1),
 		"0 of 1 order reached all two services. 1 message failed.":                              of(1, Outbox{Failed: 1}, 0, 0),

@@ -12,7 +12,7 @@ func (v *View) settled() bool {
 			return false
 		}
 	}
-	return v.Outbox.Waiting == 0 && v.Outbox.Failed == 0 && !v.DatabaseAway
+	return v.Outbox.Waiting == 0 && v.Outbox.Failed == 0 && !v.Ordering && !v.DatabaseAway
 }
 
 // moving reports whether any message will get further without an operator.
@@ -35,7 +35,7 @@ func (v *View) deadLetters() (n int) {
 // Verdict is what the totals and the outbox say, in a few sentences.
 func (v *View) Verdict() string {
 	if v.DatabaseAway {
-		return v.Database + " does not answer, so no order can be placed. The numbers are from its last answer."
+		return v.Database + " does not answer, so no order can be placed. Its numbers are from its last answer."
 	}
 	if v.Orders == 0 {
 		return "No order yet."
