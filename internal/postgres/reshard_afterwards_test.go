@@ -38,7 +38,14 @@ func TestMigratorsAcceptTheNumberFromBeforeAReshard(t *testing.T) {
 			t.Errorf("the warnings: %s", &log)
 		}
 		wantError(t, migrate(pool, postgres.Options{Shards: 16}), "shards")
-		exec(t, pool, `TRUNCATE postrider.meta, postrider.audit`) // as in a schema-only dump
+		if after := shape(t, pool); after != before {
+			t.Errorf("before: %s\nafter: %s", before, after)
+		}
+
+		// A schema-only dump has no messages, so it needs no records of where they have moved.
+		exec(t, pool, `DELETE FROM postrider.meta WHERE starts_with(name, 'split_from_')`)
+		before = shape(t, pool)
+		exec(t, pool, `TRUNCATE postrider.meta, postrider.audit`)
 		wantError(t, migrate(pool, postgres.Options{Shards: 2, Logger: logger}), "")
 		if after := shape(t, pool); after != before {
 			t.Errorf("before: %s\nafter: %s", before, after)
