@@ -17,7 +17,7 @@ func batchContenders(self string, n int) []workerContender {
 	python := func(name string) []string { return []string{"venv/bin/python", "worker.py", name} }
 	const single, batches = "order per key; one transaction per message", "order per key"
 	return []workerContender{
-		{name: "pg-boss 12.40, batches", remark: "no order; transactional, burst mode; needs no inbox", peer: 0, messages: part(8), command: node("pgboss-batches")},
+		{name: "pg-boss 12.45, batches", remark: "no order; transactional, burst mode; needs no inbox", peer: 0, messages: part(8), command: node("pgboss-batches")},
 		{name: "postrider, Node.js, batches", remark: batches, peer: 0, messages: part(8), command: node("batches")},
 		{name: "postrider, Go", remark: single, peer: 2, messages: part(20), command: []string{self, workerCommand, "single"}},
 		{name: "postrider, Go, batches", remark: batches, peer: 2, messages: part(4), command: []string{self, workerCommand, "batches"}},

@@ -44,8 +44,8 @@ func idleContenders(self string) []idleContender {
 		{id: "postrider_node", name: "postrider, Node.js", queue: ours, command: []string{"node", "idle.js", "postrider"}},
 		{id: "postrider_go", name: "postrider, Go", queue: ours, command: []string{self, idleCommand, "postrider"}},
 		{id: "river", name: "river", queue: contender.River{}, command: []string{self, idleCommand, "river"}},
-		{id: "pgboss", name: "pg-boss 12.40", queue: selfFilling{}, command: []string{"node", "idle.js", "pgboss"}},
-		{id: graphileID, name: "Graphile Worker 0.17", queue: contender.Graphile{}, command: []string{"node", "idle.js"}},
+		{id: "pgboss", name: "pg-boss 12.45", queue: selfFilling{}, command: []string{"node", "idle.js", "pgboss"}},
+		{id: graphileID, name: "Graphile Worker 0.18", queue: contender.Graphile{}, command: []string{"node", "idle.js"}},
 		{id: "postrider_mysql", name: "postrider relay, MySQL 8.4", routes: 1, source: "auto"},
 	}
 }

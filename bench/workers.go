@@ -28,11 +28,11 @@ type workerContender struct {
 
 func workerContenders(n int) []workerContender {
 	return []workerContender{
-		{"pg-boss 12.40", "no order; a hand-written loop over batches of 250; 8 workers, burst mode", 0, n, []string{"node", "worker.js", "pgboss"}},
-		{"pg-boss 12.40, transactional", "no order; 8 workers, burst mode; completes the job instead of an inbox record", 0, n, []string{"node", "worker.js", "pgboss-transactional"}},
+		{"pg-boss 12.45", "no order; a hand-written loop over batches of 250; 8 workers, burst mode", 0, n, []string{"node", "worker.js", "pgboss"}},
+		{"pg-boss 12.45, transactional", "no order; 8 workers, burst mode; completes the job instead of an inbox record", 0, n, []string{"node", "worker.js", "pgboss-transactional"}},
 		{"postrider, Node.js", "order per key; default settings", 0, n, []string{"node", "worker.js", "node"}},
 		{"postrider, Node.js, concurrency 32", "order per key; limited by the pool", 0, n, []string{"node", "worker.js", "queued"}},
-		{"procrastinate 3.10", "no order; async task, concurrency 30", 4, n, []string{"venv/bin/python", "worker.py", "procrastinate"}},
+		{"procrastinate 3.12", "no order; async task, concurrency 30", 4, n, []string{"venv/bin/python", "worker.py", "procrastinate"}},
 		{"postrider, Python asyncio", "order per key; default settings", 4, n, []string{"venv/bin/python", "worker.py", "asyncio"}},
 		{"postrider, Python threads", "order per key; default settings", 4, n, []string{"venv/bin/python", "worker.py", "threads"}},
 	}
