@@ -166,9 +166,8 @@ func (t *timeline) busy(holder *lifetime) cover {
 // atLimit reports whether a route's backlog exceeded what the plan lets a relay set aside. That takes an
 // explicit limit, a store that can neither reload messages nor limit the parked ones, or huge messages.
 //
-// Guarantee 5: "At limits.parked_pending, the route stops reading".
+// Guarantee 5: "A route stops reading when it can set aside no more".
 // Guarantee 5: "A memory that holds only a few messages per shard can be filled".
-// Guarantee 5: "if a shard's deferred messages lie in 10,000 separate ranges".
 func (t *timeline) atLimit(during span) bool {
 	isScattered := slices.ContainsFunc(t.past.routes[t.route].scattered, span{during.from - longestIdle, during.to}.contains)
 	if isScattered || t.plan.oneMessageFillsMemory() {
