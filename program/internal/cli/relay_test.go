@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/service"
 )
@@ -92,4 +94,17 @@ func TestOddSettingsAreAFewLines(t *testing.T) {
 	if n := bytes.Count(out.Bytes(), []byte("\n")); n > 30 || !bytes.Contains(out.Bytes(), []byte("count=1980")) {
 		t.Errorf("%d lines, the last of them: %s", n, out.Bytes()[max(0, out.Len()-200):])
 	}
+}
+
+// A route in Go with its own publisher need not name its destination.
+func TestStdoutDoesNotTakeARouteWithAnUnnamedDestination(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, db string) {
+		o := newIdleOutbox(t, db, 1)
+		o.fill([]outbox.Message{{Topic: "t.a", Type: "sent"}}, storage.Claim{Route: "own", Topics: []string{"**"}})
+		o.fill([]outbox.Message{{Topic: "t.a", Key: "waiting"}})
+		const relay = "relay --once --http off --to stdout: --route own"
+		o.run(2, relay, "route own sends to a publisher in a Go program")
+		o.run(0, relay+" --change-route", `"key":"waiting"`)
+		o.run(0, relay)
+	})
 }

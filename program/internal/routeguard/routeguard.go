@@ -3,7 +3,7 @@
 // There are two such accidents. A relay with the destination stdout: prints messages that the
 // route should send. A relay with --to sends all topics, whatever the route did before.
 // All other changes are written in a settings file or name another broker, and are allowed.
-// What the database does not know never counts against a relay.
+// If the last lease left no record of the route, as with an older relay, that does not count against a relay.
 package routeguard
 
 import (
@@ -23,6 +23,9 @@ import (
 const Flag = "--change-route"
 
 const stdout = "stdout:"
+
+// unnamed stands for the destination of a route in Go that leaves relay.Route.To empty.
+const unnamed = "a publisher in a Go program"
 
 // mostTopics is the maximum number of bytes of a route's topics in a Conflict.
 const mostTopics = 200
@@ -84,14 +87,21 @@ func Diverts(c *config.Config, s *admin.Status) *Conflict {
 	return nil
 }
 
-// elsewhere returns a known destination of the route other than stdout:, or "". r may be nil.
+// elsewhere returns a destination of the route other than stdout:, preferably a named one, or "". r may be nil.
 func elsewhere(r *admin.RouteStatus) string {
 	if r == nil {
 		return ""
 	}
 	all := slices.Clone(r.Destinations)
+	hasUnnamed := slices.ContainsFunc(r.Shards, func(s admin.ShardStatus) bool {
+		return s.To == "" && s.OnFailure != "" // a lease records both or neither
+	})
 	for _, t := range r.Traffic { // of running relays, also those without a shard
 		all = append(all, t.To)
+		hasUnnamed = hasUnnamed || t.To == ""
+	}
+	if hasUnnamed {
+		all = append(all, unnamed)
 	}
 	return cmp.Or(slices.DeleteFunc(all, func(to string) bool { return to == stdout })...)
 }

@@ -46,7 +46,7 @@ func TestSwitchStartsAtTheFirstUnsentRow(t *testing.T) {
 	r.relayAs("renamed", "outbox") // it marks the rows under any name
 	r.exec(`INSERT INTO outbox (payload) VALUES ('bad')`)
 	r.await(`SELECT status FROM outbox ORDER BY id`, "taken sent sent sent sent failed")
-	if log := r.run(0, "", "relay", "--once", "--to", "stdout:", "--route", "renamed"); strings.Contains(log, "adopted for another route") {
+	if log := r.run(0, "", "relay", "--once", "--to", "stdout:", "--route", "renamed", "--change-route"); strings.Contains(log, "adopted for another route") {
 		t.Errorf("the renamed route counts as another one:\n%s", log)
 	}
 	r.run(0, "route remove renamed --yes", adoptArgs("--undo")...)

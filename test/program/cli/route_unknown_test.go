@@ -71,7 +71,7 @@ func TestRoutesOfAGoProgram(t *testing.T) {
 			t.Error("the database has the password")
 		}
 		s.enqueue(1)
-		s.startRelay("--to", "stdout:", "--route", "plain").awaitPrinted(1)
+		s.startRelay("--to", "stdout:", "--route", "plain").wantRefusal("route plain sends to a publisher in a Go program")
 	})
 }
 
