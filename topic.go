@@ -148,14 +148,22 @@ func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox
 }
 
 // Decode validates a message and returns its payload, for use in a handler of package inbox. It ignores
-// unknown fields, and rejects a message of another topic or type.
+// unknown fields, and rejects a message of another topic or type. A structured CloudEvent is decoded
+// as a whole, and rejected unless T keeps its field specversion.
 func (t *Topic[T]) Decode(m outbox.Message) (T, error) {
 	if event := contract.EventOf(&m); event != t.event {
 		var zero T
 		return zero, t.wrap(fmt.Errorf("cannot decode a message of %s: choose the event by the message's Topic and Type", event))
 	}
 	data, err := typed.DecodePayload[T](m.Payload)
-	return data, t.wrap(err)
+	if err == nil {
+		err = typed.CheckEnvelope(m.ContentType, data)
+	}
+	if err != nil {
+		var zero T
+		return zero, t.wrap(err)
+	}
+	return data, nil
 }
 
 // wrap names the topic in an error, which may be nil.

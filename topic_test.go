@@ -3,6 +3,7 @@ package postrider_test
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
@@ -82,6 +83,28 @@ func TestDecodeTakesOnlyItsOwnEvent(t *testing.T) {
 	other.Topic = "invoices"
 	_, err = Orders.Decode(other)
 	wantError(t, err, `cannot decode a message of topic "invoices"`)
+}
+
+func TestAStructuredCloudEventNeedsTheTypeOfAnEvent(t *testing.T) {
+	m := order("", "1")
+	m.ContentType = "application/cloudevents+json; charset=utf-8"
+	m.Payload = []byte(`{"specversion":"1.0","id":"event","source":"/shop","type":"orders","data":{"id":"7","total":12}}`)
+	if got, err := Orders.Decode(m); !strings.Contains(fmt.Sprint(err), "a whole CloudEvent") || got != (Order{}) {
+		t.Errorf("as an order: %+v, %v", got, err)
+	}
+	type event struct {
+		SpecVersion string
+		Data        Order
+	}
+	if got, err := postrider.NewTopic[event]("orders").Decode(m); err != nil || got.Data != (Order{ID: "7", Total: 12}) {
+		t.Errorf("as an event: %+v, %v", got, err)
+	}
+	if got, err := postrider.NewTopic[map[string]any]("orders").Decode(m); err != nil || got["id"] != "event" {
+		t.Errorf("as a map: %v, %v", got, err)
+	}
+	if got, err := postrider.NewTopic[json.RawMessage]("orders").Decode(m); err != nil || string(got) != string(m.Payload) {
+		t.Errorf("as raw JSON: %s, %v", got, err)
+	}
 }
 
 func TestInvalidDeclarationsPanic(t *testing.T) {

@@ -34,6 +34,20 @@ func DecodePayload[T any](payload []byte) (T, error) {
 	return data, nil
 }
 
+// CheckEnvelope fails if data was decoded from a structured CloudEvent, but its type does not describe the event.
+// A type for only the event's data decodes without an error, and has empty or wrong fields.
+func CheckEnvelope[T any](contentType string, data T) error {
+	if !strings.HasPrefix(strings.ToLower(strings.TrimSpace(contentType)), "application/cloudevents+json") {
+		return nil
+	}
+	// Encoding also tells for maps, raw JSON and types that decode themselves.
+	var event struct{ SpecVersion json.RawMessage }
+	if kept, err := json.Marshal(&data); err == nil && json.Unmarshal(kept, &event) == nil && event.SpecVersion != nil {
+		return nil
+	}
+	return fmt.Errorf("the payload is a whole CloudEvent, but %s has no field specversion: declare a type with the fields specversion and data", reflect.TypeFor[T]())
+}
+
 func decodeValid[T any](payload []byte) (T, error) {
 	var data, zero T
 	target := reflect.TypeFor[T]()
