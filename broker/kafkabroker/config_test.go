@@ -118,6 +118,7 @@ func TestURLs(t *testing.T) {
 		"kafka://u:s3cret@host/orders?sasl=oauthbearer":  "needs oauth_url",
 		oauth + "http://idp/token":                       "must begin with https://",
 		oauth + "https://idp&oauth_extensions=a":         "must be a list",
+		"kafka://u:s3cret@host/orders?sasl=PLAIN":        "add tls=true, or tls=false",
 		"kafka://u@host/orders":                          "a user and no password",
 		"kafka://u:s3cret@host/orders?sasl=kerberos":     "sasl=kerberos must be the login mechanism",
 		"kafka://u:s3cret@host/orders":                   "sasl= must be the login mechanism",
@@ -133,6 +134,14 @@ func TestURLs(t *testing.T) {
 	wants(t, err, `group=a is not the "c"`, `dead_letters=b is not the "d"`, "topics: name them in the URL")
 	if _, _, err = kafkabroker.OpenConsumer("kafka://host", kafkabroker.ConsumerConfig{Group: "c", Topics: []string{"e"}}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestPlainLoginTakesAnyChoiceOfTLS(t *testing.T) {
+	for _, choice := range []string{"tls=true", "tls=false", "server_name=kafka"} {
+		if _, _, err := kafkabroker.OpenConsumer("kafka://u:s3cret@host/orders?group=a&sasl=plain&"+choice, kafkabroker.ConsumerConfig{}); err != nil {
+			t.Errorf("%s: %v", choice, err)
+		}
 	}
 }
 

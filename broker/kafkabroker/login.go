@@ -118,6 +118,9 @@ func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 	}
 	switch mechanism {
 	case "plain":
+		if !u.TLS && u.Value(paramTLS) == "" {
+			return nil, errors.New("sasl=plain sends the password in clear text without TLS: add tls=true, or tls=false if the connection needs no TLS from the URL")
+		}
 		return []kgo.Opt{kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
 			pass, err := password()
 			return plain.Auth{User: u.User, Pass: pass}, err

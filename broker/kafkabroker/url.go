@@ -65,7 +65,7 @@ const (
 //	oauth_extensions SASL extensions: name=value,name=value; default: none
 //	password_file    the file with the password, read at each login
 //	tls              true or false; default: true with oauthbearer, aws-msk-iam or one of
-//	                 the following
+//	                 the following; otherwise false, but sasl=plain requires a value
 //	ca_file          certificates that sign the brokers'; default: the system's
 //	cert_file        the client's own certificate, with key_file
 //	key_file         the key of cert_file

@@ -77,7 +77,7 @@ func TestLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, mechanism := range mechanisms {
-		at := "@" + address + "/" + topic + "?sasl=" + strings.ToLower(mechanism)
+		at := "@" + address + "/" + topic + "?tls=false&sasl=" + strings.ToLower(mechanism)
 		brokertest.Publish(t, open(t, "kafka://shop:"+url.PathEscape(secret)+at), orders(t, 1)...)
 		brokertest.Publish(t, open(t, "kafka://shop"+at+"&password_file="+url.QueryEscape(file)), orders(t, 1)...)
 
@@ -103,7 +103,7 @@ func TestLogin(t *testing.T) {
 func TestLoginThatKafkaRefuses(t *testing.T) {
 	t.Parallel()
 	k := onlyApache(t)
-	for _, result := range open(t, "kafka://shop:x@"+k.Login+"/orders?sasl=plain").Publish(t.Context(), orders(t, 3)) {
+	for _, result := range open(t, "kafka://shop:x@"+k.Login+"/orders?tls=false&sasl=plain").Publish(t.Context(), orders(t, 3)) {
 		classes(t, "refused", result.Err, outbox.ClassUnavailable, true)
 		if !contains(result.Err, "Invalid username or password") {
 			t.Errorf("it does not say what Kafka says: %v", result.Err)
@@ -117,7 +117,7 @@ func TestConsumerWithAWrongPassword(t *testing.T) {
 	r, address := newLoginRig(t)
 	topic := r.topic(1, nil)
 	var log brokertest.Log
-	c, closeConsumer, err := kafkabroker.OpenConsumer("kafka://mail:wr0ngpassword@"+address+"/"+topic+"?sasl=plain&group="+r.name, kafkabroker.ConsumerConfig{Logger: log.Logger()})
+	c, closeConsumer, err := kafkabroker.OpenConsumer("kafka://mail:wr0ngpassword@"+address+"/"+topic+"?tls=false&sasl=plain&group="+r.name, kafkabroker.ConsumerConfig{Logger: log.Logger()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestMissingRights(t *testing.T) {
 	r.allow("reader", topic, kmsg.ACLOperationDescribe)
 	for _, user := range []string{"reader:d", "nobody:n"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		for _, result := range open(t, "kafka://"+user+"@"+address+"/"+topic+"?sasl=plain").Publish(ctx, orders(t, 3)) {
+		for _, result := range open(t, "kafka://"+user+"@"+address+"/"+topic+"?tls=false&sasl=plain").Publish(ctx, orders(t, 3)) {
 			classes(t, user, result.Err, outbox.ClassUnavailable, true)
 		}
 		cancel()
@@ -179,7 +179,7 @@ func TestRights(t *testing.T) {
 		}
 	}
 	msgs := orders(t, 4)
-	at := address + "/" + topic + "?sasl=plain"
+	at := address + "/" + topic + "?tls=false&sasl=plain"
 	brokertest.Publish(t, open(t, "kafka://relay:r@"+at), msgs[:2]...)
 	lease, end := open(t, "kafka://relay:r@"+at+"&transactional_id="+r.name).Fence("orders", 0)
 	defer end()

@@ -90,7 +90,7 @@ func TestNoOutputHasASecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(kafka.Close)
-	to := map[string]string{"kafka": "kafka://" + url.UserPassword("shop", secret).String() + "@" + kafka.Seeds()[0] + "/orders?sasl=plain"}
+	to := map[string]string{"kafka": "kafka://" + url.UserPassword("shop", secret).String() + "@" + kafka.Seeds()[0] + "/orders?sasl=plain&tls=false"}
 	stop := []func(){kafka.Stop}
 	var starting sync.WaitGroup
 	var mu sync.Mutex

@@ -246,7 +246,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		}
 	}
 	render(t, `{secrets: [k], settings: {routes: [{name: r, topics: [t], to: "redis://:${PASSWORD}@h:6379/0?stream=s"},
-		{name: k, topics: [t], to: "kafka://u@a:1,b:2/t?sasl=plain&password_file=/secrets/k/key"}]}}`)
+		{name: k, topics: [t], to: "kafka://u@a:1,b:2/t?sasl=plain&tls=true&password_file=/secrets/k/key"}]}}`)
 }
 
 var update = flag.Bool("update", false, "write deploy/kubernetes/postrider.yaml")

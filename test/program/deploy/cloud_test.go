@@ -27,7 +27,7 @@ sidecars: [{name: proxy, image: proxy, securityContext: &restricted {allowPrivil
 initContainers: [{name: fetch, image: fetch, securityContext: *restricted}]
 volumes: [{name: kafka, csi: {driver: secrets-store.csi.k8s.io, readOnly: true, volumeAttributes: {secretProviderClass: kafka}}}]
 volumeMounts: [{name: kafka, mountPath: /secrets/kafka}]
-settings: {routes: [{name: r, topics: [t], to: "kafka://u@kafka.example:9093/t?sasl=plain&password_file=/secrets/kafka/password"}]}
+settings: {routes: [{name: r, topics: [t], to: "kafka://u@kafka.example:9093/t?sasl=plain&tls=true&password_file=/secrets/kafka/password"}]}
 serviceAccount: {annotations: {role: relay}}
 migration: {serviceAccount: {create: true}}
 dashboard: {enabled: true, tokenSecret: login}
