@@ -47,7 +47,7 @@ func (e *entry) End(how consume.Outcome) {
 	}
 }
 
-// Bury publishes the message to the dead letters, unless their topic would drop it.
+// Bury publishes the message to the dead letters, unless their topic might drop it.
 func (e *entry) Bury(why error) error {
 	s, topic := e.s, e.s.cfg.DeadLetters
 	ctx, cancel := context.WithTimeout(s.Work, requestTimeout)
@@ -56,7 +56,10 @@ func (e *entry) Bury(why error) error {
 	if err == nil && len(t.subscriptions) == 0 {
 		return outbox.Refused(fmt.Errorf("pubsubbroker: topic %q would drop dead letters: give it a subscription", topic))
 	}
-	if err == nil || status.Code(err) == codes.PermissionDenied { // the right to look is optional
+	if status.Code(err) == codes.PermissionDenied {
+		return outbox.Refused(fmt.Errorf("pubsubbroker: cannot check that topic %q keeps dead letters: grant roles/pubsub.viewer on it: %w", topic, err))
+	}
+	if err == nil {
 		_, err = publish(ctx, s.cfg.Client, topic, e.deadLetter(why))
 	}
 	if err != nil {

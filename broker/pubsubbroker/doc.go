@@ -48,8 +48,8 @@
 // # Permissions
 //
 // A publisher needs roles/pubsub.publisher on the topic. A consumer needs roles/pubsub.subscriber
-// on the subscription, and roles/pubsub.publisher on the dead-letter topic. A topic without
-// subscriptions drops its messages. To notice that, both also need roles/pubsub.viewer on the
-// topic. With that role on the subscriptions and their dead-letter topics, Publisher.Check checks
-// these too.
+// on the subscription, and roles/pubsub.publisher and roles/pubsub.viewer on the dead-letter topic.
+// A topic without subscriptions drops its messages. To notice that, a publisher also needs
+// roles/pubsub.viewer on the topic. With that role on the subscriptions and their dead-letter
+// topics, Publisher.Check checks these too.
 package pubsubbroker

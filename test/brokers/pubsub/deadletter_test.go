@@ -54,6 +54,25 @@ func TestRetentionDoesNotKeepADeadLetter(t *testing.T) {
 	r.allHandled()
 }
 
+func TestADeadLetterWaitsUntilItsTopicCanBeChecked(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.retaining("mail.dead")
+	brokertest.Publish(t, r.orders(), brokertest.Orders(t, 1)...)
+	grant := r.refuse("GetTopic", codes.PermissionDenied, "no viewer")
+	var log brokertest.Log
+	brokertest.Consume(t, r.consumer(pubsubbroker.ConsumerConfig{Logger: log.Logger()}), func(context.Context, outbox.Message) error {
+		return outbox.Permanent(errors.New("never"))
+	})
+	brokertest.Until(t, "the consumer decides", func() bool { return log.Has("grant roles/pubsub.viewer") || r.Left("orders") == 0 })
+	if r.Left("orders") != 1 || !log.Has("alarm=true") {
+		t.Fatal("the message is gone, or there is no alarm")
+	}
+	must(t, r.Subscribe(t.Context(), "mail.dead", 10, "dead"))
+	grant()
+	r.allHandled()
+}
+
 func TestCheckWarnsOfRetentionWithoutASubscription(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
