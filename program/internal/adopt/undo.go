@@ -20,6 +20,9 @@ const (
 			JOIN {log} ON seq >= lower(numbers) AND seq < upper(numbers) AND seq <= $2)
 		+ (SELECT count(*) FROM {s}.parked WHERE route = $1 AND shard = {shard} AND seq <= $2 AND state IN ('pending', 'retrying', 'blocked'))`
 
+	// failedSQL reports whether the route has a failed message up to a number.
+	failedSQL = `SELECT EXISTS (SELECT FROM {s}.parked WHERE route = $1 AND shard = {shard} AND seq <= $2 AND state = 'failed')`
+
 	// markStoredSQL follows the name of the function mark.
 	markStoredSQL = `(array_agg(id), array_agg(CASE WHEN strpos(headers::text, '\u0000') = 0 THEN headers ->> '` + adopted.IDHeader + `' END), array_agg(state = 'sent'))
 		FROM {s}.messages WHERE route = $1 AND shard = {shard} AND state IN ('sent', 'failed', 'discarded')`
@@ -120,11 +123,30 @@ func (a *Adopter) drain(ctx context.Context, t *Table) error {
 				return notYet{fmt.Errorf("the trigger is removed, but route %s still has unsent messages, so its relay must be running, and no failed message may block them (see postrider status)", record.Route)}
 			}
 		}
-		if !record.CanMark || record.RelayMarks {
+		switch {
+		case !record.CanMark:
+			return a.refuseFailed(ctx, tx, record, tails)
+		case record.RelayMarks:
 			return nil
 		}
 		return a.markStored(ctx, tx, record)
 	})
+}
+
+// refuseFailed is for a table that does not show which rows have failed. It may not even keep its rows,
+// and then the route has the only copy.
+func (a *Adopter) refuseFailed(ctx context.Context, tx pgx.Tx, record *adopted.Table, tails []int64) error {
+	for shard, tail := range tails {
+		var failed bool
+		if err := tx.QueryRow(ctx, a.Schema.LogSQL(failedSQL, shard), record.Route, tail).Scan(&failed); err != nil {
+			return err
+		}
+		if failed {
+			return refuse("retry or discard them, and repeat --undo. To see them: "+a.Command("list --state failed"),
+				"the trigger is removed, but route %s has failed messages, which the old relay may never send", record.Route)
+		}
+	}
+	return nil
 }
 
 func (a *Adopter) markStored(ctx context.Context, tx pgx.Tx, record *adopted.Table) error {

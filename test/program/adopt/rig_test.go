@@ -26,6 +26,8 @@ func TestMain(m *testing.M) { os.Exit(programs.Main(m, programs.Postrider)) }
 // plainTable has all that most tests need.
 const plainTable = `CREATE TABLE outbox (id bigserial PRIMARY KEY, key text DEFAULT 'k', payload text, status text DEFAULT 'pending');`
 
+const tableWithoutStatus = `CREATE TABLE outbox (id bigserial PRIMARY KEY, key text DEFAULT 'k', payload text);`
+
 // rig is a database with the application's tables.
 type rig struct {
 	*testing.T

@@ -159,6 +159,20 @@ func TestUndo(t *testing.T) {
 	}
 }
 
+// The route has the only copy of a deleted row.
+func TestUndoDoesNotLeaveAFailedMessageBehind(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, tableWithoutStatus)
+	r.adopt("--move")
+	r.exec(`INSERT INTO outbox (payload) VALUES ('bad'); DELETE FROM outbox`)
+	r.relay()
+	r.await(`SELECT state FROM postrider.messages`, "failed")
+	r.refuses("route outbox has failed messages", "--undo")
+	r.run(0, "", "discard", "--route", "outbox", "--state", "failed", "--yes")
+	r.adopt("--undo")
+	r.await(leftovers, "")
+}
+
 // A message does not count as sent before its row says so.
 func TestStatusIsWrittenBeforeTheSettle(t *testing.T) {
 	t.Parallel()
