@@ -37,7 +37,7 @@ type verifyCommand struct {
 	Grace   time.Duration `default:"1m" placeholder:"DURATION" help:"Report messages as missing once the consumer has handled none of them for this long (default: 1m)."`
 	MaxWait time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (default: 10m)."`
 	Limit   int           `default:"50" placeholder:"N" help:"Maximum number of missing messages to list (default: 50). All are counted and replayed."`
-	Check   bool          `help:"Exit with 1 if a message is missing or unrouted, or its replay is still waiting."`
+	Check   bool          `help:"Exit with 1 if a message is missing, undecided or unrouted, or its replay is still waiting."`
 	Replay  bool          `help:"Resend the missing messages. Every subscriber of the route receives them, out of order."`
 	expiredFlag
 	Force bool `help:"Replay even if the inbox has no record of this consumer."`
@@ -196,8 +196,8 @@ func (v *verifyCommand) finish(ctx context.Context, o *office, run *verify.Run, 
 		paused := o.pauses(ctx, admin.Replay, map[string]int64{run.Route: int64(done.Changed)})
 		err = errors.Join(err, printLines(o.p.Stdout, append(replayedLines(done, run.Missing), paused...)...))
 	}
-	if err == nil && (v.Check && run.Failed() || done != nil && done.Changed < run.Missing) {
-		return &advice.AlreadySaid{Err: errors.New("messages are missing")}
+	if err == nil && (v.Check && (run.Failed() || run.Undecided > 0) || done != nil && done.Changed < run.Missing) {
+		return &advice.AlreadySaid{Err: errors.New("messages are missing or undecided")}
 	}
 	return err
 }
