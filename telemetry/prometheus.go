@@ -34,7 +34,7 @@ var (
 	received      = metrics.Describe("received_messages_total", "Messages read from the database.", "route")
 	outcomes      = metrics.Describe("outcomes_total", "Results of messages by new state: sent, retrying, failed, blocked, scheduled, expired or pending. The rate of sent is the throughput.", "route", "state")
 	givenUp       = metrics.Describe("given_up_messages_total", "Messages that a handler's give-up function has ended. They also count as sent.", "route")
-	unavailable   = metrics.Describe("unavailable_results_total", "Publish results that report an unavailable destination. They do not count as attempts.", "route")
+	unavailable   = metrics.Describe("unavailable_results_total", "Publish results that report an unavailable destination, including timeouts. They use attempts only while other messages succeed.", "route")
 	fenced        = metrics.Describe("fenced_calls_total", "Stale writes that were rejected because another relay holds the lease.", "route")
 	leasesLost    = metrics.Describe("leases_lost_total", "Leases that ended with an error.", "route")
 	duplicates    = metrics.Describe("duplicates_possible_total", "Messages that may be published twice, because their result was not recorded.", "route")

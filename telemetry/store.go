@@ -72,7 +72,7 @@ var (
 	heldMessages    = metrics.Describe("held_messages", "Messages that wait behind a failed message of their key until an operator acts. The count per shard is capped.", "route")
 	oldestParked    = metrics.Describe("oldest_parked_age_seconds", "Time since the oldest message in the state was enqueued; absent if there is none.", "route", "state")
 	routePaused     = metrics.Describe("route_paused", "1 if an operator paused the route.", "route")
-	routeOrphaned   = metrics.Describe("route_orphaned", "1 if no relay serves the route.", "route")
+	routeOrphaned   = metrics.Describe("route_orphaned", "1 if no relay serves the route and it is not paused.", "route")
 	trouble         = metrics.Describe("trouble_seconds", "Duration of ongoing errors by class: unavailable, retryable or permanent (destination), or store (database); absent without errors.", "route", "class")
 	unrouted        = metrics.Describe("unrouted_messages", "Stored messages that no route has sent or will send.")
 	storedBytes     = metrics.Describe("stored_bytes", "Disk usage of all messages, including sent ones; absent if the database does not report it.")

@@ -40,7 +40,7 @@ postrider_oldest_pending_age_seconds{route="orders"} 90
 # HELP postrider_oldest_parked_age_seconds Time since the oldest message in the state was enqueued; absent if there is none.
 # TYPE postrider_oldest_parked_age_seconds gauge
 postrider_oldest_parked_age_seconds{route="orders",state="failed"} 3600
-# HELP postrider_route_orphaned 1 if no relay serves the route.
+# HELP postrider_route_orphaned 1 if no relay serves the route and it is not paused.
 # TYPE postrider_route_orphaned gauge
 postrider_route_orphaned{route="bad � name"} 0
 postrider_route_orphaned{route="old"} 1

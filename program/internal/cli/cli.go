@@ -129,7 +129,7 @@ type relayFlags struct {
 	RelaysPerDatabase *string `placeholder:"N" group:"fleet" help:"Number of relays that serve each database (default: 1)."`
 
 	directFlags
-	WALSlot        *string `name:"wal-slot" placeholder:"NAME" group:"wal" help:"Replication slot (default: postrider_DATABASE)."`
+	WALSlot        *string `name:"wal-slot" placeholder:"NAME" group:"wal" help:"Replication slot (default: postrider_DATABASE, followed by the schema's name unless that is the default)."`
 	WALPublication *string `name:"wal-publication" placeholder:"NAME" group:"wal" help:"Publication of the tables (default: the schema name)."`
 	WALMaxRetained *string `name:"wal-max-retained" placeholder:"SIZE" group:"wal" help:"Drop the slot when it retains more WAL than this (default: 1GiB)."`
 

@@ -43,6 +43,8 @@ var helpGroups = []kong.Group{
 	{Key: "test", Title: "Test:"},
 	{Key: "other", Title: "Other:"},
 
+	{Key: "filter", Title: "Filter flags:"},
+	{Key: "audit", Title: "Audit flags:"},
 	{Key: "limits", Title: "Retention and limit flags:"},
 	{Key: "wal", Title: "Streaming flags:"},
 	{Key: "fleet", Title: "Fleet flags:"},

@@ -8,7 +8,7 @@ import (
 func TestHelpOrder(t *testing.T) {
 	for command, parts := range map[string][]string{
 		"":           {"\nSet up:", "  migrate up ", "\nRun:", "  relay ", "\nDiagnose:", "  status ", "\nChange messages:", "  retry ", "\nExamples:", "\nExit codes:"},
-		"retry":      {"\nFlags:", "--dry-run", "\nConnection flags:", "--db=", "\nLogging flags:"},
+		"retry":      {"\nFlags:", "--dry-run", "\nFilter flags:", "--topic=", "\nAudit flags:", "--by=", "\nConnection flags:", "--db=", "\nLogging flags:"},
 		"migrate up": {"\nFlags:", "--shards=", "\nConnection flags:", "--direct-database="},
 		"relay":      {"\nFlags:", "--to=", "--wal-slot=", "--dashboard-read-only", "\nConnection flags:", "--db=", "  routes:"},
 	} {

@@ -32,8 +32,8 @@ type adminFlags struct {
 
 // byFlags say who does something, and why. Both are recorded.
 type byFlags struct {
-	By   string `placeholder:"NAME" help:"Your name, for the audit (default: user@host)."`
-	Note string `placeholder:"TEXT" help:"The reason, for the audit."`
+	By   string `placeholder:"NAME" group:"audit" help:"Your name, for the audit (default: user@host)."`
+	Note string `placeholder:"TEXT" group:"audit" help:"The reason, for the audit."`
 }
 
 // AfterApply is called by the parser. A name or a reason of only spaces counts as none.

@@ -21,9 +21,17 @@ func anchorOf(heading string) string {
 
 func titleOf(g *kong.Group) string { return strings.TrimSuffix(g.Title, ":") }
 
+// usualFlags are those of commonFlags, which the introduction names once.
+var usualFlags = map[string][]string{
+	"connection": {"--config", "--db", "--db-file", "--databases-folder", "--schema"},
+	"logging":    {"--log-format", "--log-level"},
+}
+
 func writeCommands(t *testing.T, page *markdown) {
 	commands := commandTree().Leaves(true)
 	page.block("`postrider COMMAND --help` prints the same text. See also [configuration](settings.md) and [exit codes](exit-codes.md).")
+	page.block("Commands that open the outbox also take the [connection flags](#connection-flags) and the\n" +
+		"[logging flags](#logging-flags). Only those that list `--direct-database` take it.")
 	page.header("task", "command", "description")
 	for _, c := range commands {
 		if c.ClosestGroup() == nil || c.Help == "" {
@@ -73,7 +81,7 @@ func writeCommand(t *testing.T, page *markdown, c *kong.Node) {
 	}
 	writeOptions(t, page, c.Positional, own)
 	for i, names := range shared {
-		if title := titleOf(&helpGroups[i]); names != nil {
+		if title := titleOf(&helpGroups[i]); names != nil && !slices.Equal(names, usualFlags[helpGroups[i].Key]) {
 			page.block("[%s](%s): %s", title, anchorOf(title), codeList(names...))
 		}
 	}

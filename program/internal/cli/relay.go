@@ -55,7 +55,7 @@ SIGTERM or Ctrl-C starts a graceful shutdown: the relay records what it has sent
 
 With --once the relay prints what it has sent, whether more is due, and when the next message is due. Runs may overlap.
 
-Exit code 1 with --once means that a message failed in this run, or that a destination was unavailable until the end.`
+Exit code 1 with --once means that a message failed in this run, that the run did not get all leases, or that a destination, a shard, timers, schedules or cleanup were still failing at the end.`
 }
 
 func (r *relayCommand) Run(p *process, ctx context.Context) error {
