@@ -92,10 +92,7 @@ func TestAStructuredCloudEventNeedsTheTypeOfAnEvent(t *testing.T) {
 	if got, err := Orders.Decode(m); !strings.Contains(fmt.Sprint(err), "a whole CloudEvent") || got != (Order{}) {
 		t.Errorf("as an order: %+v, %v", got, err)
 	}
-	type event struct {
-		SpecVersion string
-		Data        Order
-	}
+	type event struct{ Data Order }
 	if got, err := postrider.NewTopic[event]("orders").Decode(m); err != nil || got.Data != (Order{ID: "7", Total: 12}) {
 		t.Errorf("as an event: %+v, %v", got, err)
 	}

@@ -41,11 +41,17 @@ func CheckEnvelope[T any](contentType string, data T) error {
 		return nil
 	}
 	// Encoding also tells for maps, raw JSON and types that decode themselves.
-	var event struct{ SpecVersion json.RawMessage }
-	if kept, err := json.Marshal(&data); err == nil && json.Unmarshal(kept, &event) == nil && event.SpecVersion != nil {
-		return nil
+	var event struct {
+		SpecVersion json.RawMessage `json:"specversion"`
+		Data        json.RawMessage `json:"data"`
+		DataBase64  json.RawMessage `json:"data_base64"`
 	}
-	return fmt.Errorf("the payload is a whole CloudEvent, but %s has no field specversion: declare a type with the fields specversion and data", reflect.TypeFor[T]())
+	if kept, err := json.Marshal(&data); err == nil && json.Unmarshal(kept, &event) == nil {
+		if event.SpecVersion != nil || event.Data != nil || event.DataBase64 != nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("the payload is a whole CloudEvent, but %s has neither its field data nor specversion: declare a type for the event", reflect.TypeFor[T]())
 }
 
 func decodeValid[T any](payload []byte) (T, error) {
