@@ -10,15 +10,15 @@ class WorkerError(RuntimeError):
 
 
 class PermanentError(Exception):
-    """Raise this in a worker's handler to fail the message without further attempts."""
+    """Raise this in a handler to fail the message without further attempts."""
 
 
 class UnavailableError(Exception):
-    """Raise this in a worker's handler when a dependency is down. All messages wait, and spend no attempt."""
+    """Raise this in a handler when a dependency is down. All messages wait, and spend no attempt."""
 
 
 class Snooze(Exception):
-    """Raise this in a worker's handler to get the message again after `delay`. It spends no attempt."""
+    """Raise this in a handler to get the message again after `delay`. It spends no attempt."""
 
     def __init__(self, delay: timedelta | float, reason: str = "") -> None:
         duration = as_timedelta(delay)

@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from typing import Any
 
+from . import _outcome
+from ._errors import PermanentError, Snooze, UnavailableError
 from ._handler import call, call_async
 from ._message import Received
 from ._outage import is_outage
@@ -13,6 +15,7 @@ from ._webhook import TOLERANCE, Secrets, WebhookError, parse_secrets, respond, 
 
 _MAX_BYTES = 16 << 20
 _TEXT = {"content-type": "text/plain; charset=utf-8"}
+_PERMANENT = {**_TEXT, "postrider-error": "permanent"}
 _Answer = tuple[int, dict[str, str], str]  # status, headers, body
 
 
@@ -26,8 +29,9 @@ def webhook_view(
 ) -> Callable[..., Any]:
     """Return a Django view that calls handler(message) for each signed request. It needs no CSRF token or login.
 
-    The answer is 204 if the handler returns, 503 if the database is unavailable, the status of a
-    WebhookError, and otherwise 500. The logger "postrider" gets the handler's errors.
+    The answer is 204 if the handler returns, 503 for an UnavailableError or if the database is unavailable,
+    422 for a PermanentError, 429 for a Snooze, the status of a WebhookError, and otherwise 500.
+    The logger "postrider" gets the handler's errors.
     """
     from django.conf import settings
     from django.http import HttpResponse
@@ -120,10 +124,18 @@ class _App:
         await send({"type": "http.response.body", "body": answer[2].encode()})
 
 
-def _failure(error: Exception, headers: Mapping[str, str]) -> _Answer:
+def _failure(error: BaseException, headers: Mapping[str, str]) -> _Answer:
+    error = _outcome.unwrap(error)
     if isinstance(error, WebhookError):
-        return error.status, {**_TEXT, "postrider-error": "permanent"} if error.status == 422 else _TEXT, str(error)
+        return error.status, _PERMANENT if error.status == 422 else _TEXT, str(error)
+    if isinstance(error, Snooze):
+        seconds = _outcome.of_function(error)["delay_ms"] / 1000
+        return 429, {**_TEXT, "postrider-snooze": f"{seconds:.12g}"}, "the handler has snoozed this message"
     logging.getLogger("postrider").error("cannot handle the webhook %r", headers.get("webhook-id"), exc_info=error)
+    if isinstance(error, PermanentError):
+        return 422, _PERMANENT, "the handler rejects this message; the receiver's log says why"
+    if isinstance(error, UnavailableError):
+        return 503, _TEXT, "the handler needs something that is unavailable; the receiver's log says what"
     if is_outage(error):
         return 503, _TEXT, "the database is unavailable; the receiver's log says more"
     return 500, _TEXT, "the handler has failed; the receiver's log says why"

@@ -18,7 +18,7 @@ from starlette.routing import Route
 from vectors import VECTORS, received, to_bytes
 
 import postrider
-from postrider import WebhookError
+from postrider import PermanentError, Snooze, UnavailableError, WebhookError
 
 GOOD = VECTORS["webhook"][0]
 urlpatterns = []
@@ -111,6 +111,24 @@ class Receiver:
                     status, _, body = self.post(GOOD, handler)
                     self.assertEqual(status, want)
                     self.assertNotIn(b"private", body)
+
+    def test_the_errors_of_a_worker_mean_the_same(self) -> None:
+        cases = [
+            (PermanentError("private"), 422, {"postrider-error": "permanent"}),
+            (UnavailableError("private"), 503, {}),
+            (ExceptionGroup("as from a TaskGroup", [UnavailableError("private")]), 503, {}),
+            (Snooze(30, "private"), 429, {"postrider-snooze": "30"}),
+            (Snooze(0.25), 429, {"postrider-snooze": "0.25"}),
+            (Snooze(-1), 429, {"postrider-snooze": "0"}),
+            (Snooze(1e10), 429, {"postrider-snooze": "315360000"}),
+        ]
+        for error, want, want_headers in cases:
+            logs = self.assertNoLogs if want == 429 else self.assertLogs
+            with self.subTest(repr(error)), logs("postrider"):
+                status, headers, body = self.post(GOOD, mock.Mock(side_effect=error))
+                own = {name: value for name, value in headers.items() if name.startswith("postrider-")}
+                self.assertEqual((status, own), (want, want_headers))
+                self.assertNotIn(b"private", body)
 
 
 class Django(Receiver, unittest.TestCase):
