@@ -1,13 +1,14 @@
 """Notices that MySQL has rolled back a transaction whose error the application swallowed.
 
 SQLAlchemy and Django turn autocommit off, so the next statement silently begins another transaction. Their
-error hooks see the deadlock. Until our first call has installed those, only the driver's status flag shows it.
+error hooks see the deadlock. If it came before those were installed, only the driver's status flag shows it.
 """
 
 from collections.abc import Callable
 from typing import Any
 
 from . import _mysql
+from ._after_import import after_import
 
 _IN_TRANSACTION = 1  # SERVER_STATUS_IN_TRANS of the protocol
 _LOST = "postrider_lost_transaction"
@@ -22,14 +23,20 @@ def _status_shows_rollback(raw: Any, execute: _mysql.Execute) -> bool:
 
 
 def lost_in_sqlalchemy(connection: Any, execute: _mysql.Execute) -> bool:
-    from sqlalchemy import event
-
-    if _on_sqlalchemy_error not in list(connection.dialect.dispatch.handle_error):
-        event.listen(connection.dialect, "handle_error", _on_sqlalchemy_error)
     if _LOST not in connection.info:  # this transaction may be older than the hook
         lost = _status_shows_rollback(connection.connection.driver_connection, execute)
         connection.info[_LOST] = lost and connection.get_transaction()
     return connection.info[_LOST] is connection.get_transaction()
+
+
+def _watch_sqlalchemy() -> None:
+    try:
+        from sqlalchemy import event
+        from sqlalchemy.dialects.mysql.base import MySQLDialect
+    except Exception:  # a blocked or mocked SQLAlchemy must not affect users of other drivers
+        return
+    if hasattr(MySQLDialect.dispatch, "handle_error"):  # since SQLAlchemy 2.0
+        event.listen(MySQLDialect, "handle_error", _on_sqlalchemy_error)
 
 
 def _on_sqlalchemy_error(context: Any) -> None:
@@ -60,3 +67,7 @@ def _django_wrapper(execute: Callable[..., object], sql: str, params: object, ma
 
 def _lost_marker() -> None:
     """Django keeps a commit hook exactly as long as its transaction."""
+
+
+# Not at our first call on an engine, because the deadlock can come before it.
+after_import("sqlalchemy.dialects.mysql.base", _watch_sqlalchemy)

@@ -4,6 +4,7 @@ import os
 
 import psycopg2
 import sqlalchemy
+import sqlalchemy.dialects.mysql  # the package adds a listener to this dialect if it can
 from sqlalchemy import orm
 
 import postrider

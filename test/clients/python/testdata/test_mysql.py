@@ -1,5 +1,7 @@
 """What must hold on MySQL and MariaDB. test/internal/mysqlclients checks what these tests have committed."""
 
+import subprocess
+import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -107,7 +109,8 @@ class Application(Checks):
     def test_enqueue_is_refused_after_a_swallowed_deadlock(self):
         lock = "SELECT 1 FROM postrider_key_lock WHERE bucket = {} FOR UPDATE".format
         connections["default"].execute_wrappers.clear()  # as if the package had never seen this connection
-        for writes_again in False, True:
+        # The driver is new. Only Django needs a first call, because these settings lack the package's app.
+        for writes_again in (False, True) if self.kind is drivers.Django else (True, False):
             with other_session() as other, ThreadPoolExecutor() as threads, rolled_back(self.driver) as tx:
                 other.execute("INSERT INTO effects VALUES " + ",".join(["('')"] * 50))
                 other.execute(lock(1))
@@ -146,6 +149,12 @@ class Libraries(unittest.TestCase):
     def test_a_bare_driver_is_refused(self):
         with other_session() as cursor:
             self.assertRaisesRegex(TypeError, "on MySQL", postrider.enqueue, cursor.connection, NEVER)
+
+    def test_a_deadlock_is_noticed_with_a_late_import(self) -> None:
+        for moment in "after the engine", "after the deadlock":
+            with self.subTest(moment):
+                output = subprocess.check_output([sys.executable, "late_import.py", moment], text=True)
+                self.assertEqual(output, "refused\n")
 
     def test_begin_is_no_transaction_with_autocommit(self):
         for kind in drivers.SQLAlchemy, drivers.Session, drivers.AsyncSQLAlchemy:
