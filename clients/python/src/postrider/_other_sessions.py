@@ -1,7 +1,7 @@
 """Finds writes that a handler leaves uncommitted in a SQLAlchemy Session other than its `tx`.
 
-Only transactions that begin during the handler are watched, which excludes that of `tx`. Only what is known to be a
-write counts, so one inside a SELECT or on a raw cursor is missed. For the events, see
+Only transactions that begin during the handler are watched, which excludes that of `tx`. A read must never fail a call,
+so a write inside a SELECT, on a raw cursor, or in some procedures is missed. For the events, see
 https://docs.sqlalchemy.org/en/20/orm/session_events.html#transaction-events
 """
 
@@ -15,9 +15,14 @@ from weakref import WeakSet
 from . import _uncommitted
 from ._after_import import after_import
 from ._drivers import is_instance
+from ._session_writes import QUOTED_OR_COMMENT
 
 _KEY = "postrider_transaction"
-_WRITE = re.compile(r"\s*(INSERT|UPDATE|DELETE|REPLACE|MERGE)\b", re.IGNORECASE)
+_WRITE = re.compile(
+    r"\s*(INSERT|UPDATE|DELETE|REPLACE|MERGE|WITH\b.*[()]\s*((INSERT|MERGE)\s+INTO|UPDATE\s.*\sSET|DELETE\s.*FROM))\b",
+    re.IGNORECASE | re.DOTALL,
+)
+_PROCEDURE = re.compile(r"\s*(CALL|DO)\b", re.IGNORECASE)
 _END = re.compile(r"(^|;)\s*(COMMIT|ROLLBACK)\b", re.IGNORECASE)  # also ROLLBACK TO, which may undo every write
 
 
@@ -30,9 +35,10 @@ class Transaction:
         self.is_ended = False
 
     def after_execute(self, connection: Any, cursor: Any, statement: str, *_: object) -> None:
-        if _END.search(statement):
+        sql = QUOTED_OR_COMMENT.sub(" ", statement)
+        if _END.search(sql):
             self.has_written = False
-        elif _WRITE.match(statement) and cursor.rowcount > 0 and not _autocommits(connection):
+        elif _is_write(sql, connection, cursor) and not _autocommits(connection):
             self.has_written = True
 
     def on_connection_commit(self, _: object) -> None:
@@ -66,6 +72,12 @@ def _has_writes(session: Any) -> bool:
 
 def has_unflushed(session: Any) -> bool:
     return bool(session.new or session.deleted) or any(session.is_modified(instance) for instance in session.dirty)
+
+
+def _is_write(sql: str, connection: Any, cursor: Any) -> bool:
+    if _PROCEDURE.match(sql):  # one with a result may only read, and on MySQL it may have committed
+        return connection.dialect.name == "postgresql" and cursor.description is None
+    return bool(_WRITE.match(sql)) and cursor.rowcount > 0
 
 
 def _autocommits(connection: Any) -> bool:

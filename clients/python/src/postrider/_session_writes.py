@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary
 
 from ._after_import import after_import
 
-_QUOTED_OR_COMMENT = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|--[^\n]*|/\*(?!M?!).*?\*/""", re.DOTALL)
+QUOTED_OR_COMMENT = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|--[^\n]*|/\*(?!M?!).*?\*/""", re.DOTALL)
 _READ = re.compile(
     r"[\s(]*(SELECT|VALUES|TABLE|SHOW|DESC|DESCRIBE|EXPLAIN|PRAGMA|USE|SET(?!\s+STATEMENT)"
     r"|BEGIN|START|SAVEPOINT|RELEASE|ROLLBACK)\b",
@@ -69,7 +69,7 @@ def _after_execute(connection: Any, cursor: object, statement: str, *_: object) 
 
 def _only_reads(sql: str) -> bool:
     """Whatever is not known to be a read counts as a write."""
-    statements = _QUOTED_OR_COMMENT.sub(" ", sql).split(";")
+    statements = QUOTED_OR_COMMENT.sub(" ", sql).split(";")
     return all(_is_read(statement) for statement in statements if statement.strip())
 
 

@@ -44,6 +44,16 @@ def setUpModule():
     with engine.connect() as connection:
         postrider.migrate(connection, shards=1)
     db.metadata.create_all(engine)
+    with engine.begin() as connection:
+        create = "CREATE PROCEDURE {}(name TEXT) BEGIN {}; END"
+        insert = "INSERT INTO flask_rows (topic, n) VALUES (name, 0)"
+        if MYSQL:
+            connection.exec_driver_sql(create.format("add_row", insert))
+            connection.exec_driver_sql(create.format("commit_row", insert + "; COMMIT"))
+            connection.exec_driver_sql(create.format("read_one", "SELECT 1"))
+        else:
+            connection.exec_driver_sql(f"CREATE PROCEDURE add_row(name text) LANGUAGE sql AS '{insert}'")
+            connection.exec_driver_sql("CREATE PROCEDURE read_one(INOUT name text) LANGUAGE sql AS 'SELECT name'")
 
 
 class Case(unittest.TestCase):
@@ -168,6 +178,54 @@ class InFlask(Case):
         for kind, write in self.each([*cases, ("handle_batch", add), ("handle_without_tx", flush)]):
             self.run_one(write, kind)
             self.expect_failure("db.session.commit()" if kind == "handle_without_tx" else "transaction=db.session")
+
+    def run_sql(self, *statements: str) -> None:
+        def job(message: object) -> None:
+            for sql in statements:
+                db.session.execute(text(sql.format(f"'{self.name}'")))
+
+        self.run_one(job, "handle_without_tx")
+
+    def test_a_forgotten_commit_fails_wherever_the_verb_is(self) -> None:
+        insert = "INSERT INTO flask_rows (topic) VALUES ({})"
+        statements = [f"/* it's a note */ -- another\n{insert}"]
+        if not MYSQL:
+            statements += [
+                "CALL add_row({})",
+                "WITH x AS (SELECT {} AS t)\nINSERT INTO flask_rows (topic) SELECT t FROM x",
+                f"WITH x AS ({insert} RETURNING id) SELECT * FROM x",
+                'WITH x AS (SELECT 1) UPDATE "flask_rows" SET n = 1 WHERE topic = {} || 2',
+                "WITH x AS (DELETE FROM flask_rows WHERE topic = {} || 2 RETURNING id) SELECT * FROM x",
+                f"DO $$ BEGIN {insert}; END $$",
+            ]
+        for sql in self.each(statements):
+            with engine.begin() as connection:
+                connection.execute(sqlalchemy.insert(Row).values(topic=self.name + "2"))
+            with self.subTest(sql):
+                self.run_sql(sql)
+                self.expect_failure("db.session.commit()")
+
+    def test_statements_that_lose_nothing_need_no_commit(self) -> None:
+        reads = [
+            "WITH x AS (SELECT 1 AS merge) SELECT (replace('a', 'a', ') DELETE FROM y')), max(merge) FROM x",
+            "/* INSERT */ WITH x AS (SELECT 1) -- (INSERT INTO y\nSELECT * FROM x FOR\nUPDATE",
+            "CALL read_one({})",
+        ]
+        if MYSQL:
+            reads += ["DO 0"]
+        else:
+            reads += [
+                "WITH x AS (SELECT id FROM flask_rows FOR NO KEY UPDATE) SELECT count(*) FROM x",
+                "WITH x AS (UPDATE flask_rows SET n = 1 WHERE topic = {} RETURNING id) SELECT * FROM x",
+                "EXPLAIN (COSTS OFF) DELETE FROM flask_rows",
+                "LOCK TABLE flask_rows IN ACCESS SHARE MODE",
+            ]
+        self.run_sql(*reads)
+        self.expect_success([])
+        commits = [["CALL add_row({})", "/* a note */ COMMIT"]] + ([["CALL commit_row({})"]] if MYSQL else [])
+        for statements in self.each(commits):
+            self.run_sql(*statements)
+            self.expect_success([0])
 
     def test_a_call_without_lost_writes_succeeds(self):
         def read(message):
