@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
@@ -91,7 +92,7 @@ func (o *office) printKeys(all admin.BlockedKeys, wide bool, s *admin.Status) er
 func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []string) {
 	var failed, rejected *admin.BlockedKey
 	var stopped []string
-	healthy, inCall := false, false
+	healthy, inCall, noFunction := false, false, false
 	for i := range keys {
 		k := &keys[i]
 		switch why := whyStopped(s.Route(k.Route)); {
@@ -101,6 +102,8 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 			if !slices.Contains(stopped, why) && len(stopped) < statusLines {
 				stopped = append(stopped, why)
 			}
+		case k.Head != nil && strings.Contains(k.Head.Error, stored.NoFunction):
+			noFunction = true
 		case failedAnAttempt(k.Head):
 			rejected = cmp.Or(rejected, k)
 		case mayBeInCall(k.Head, s.At):
@@ -120,6 +123,9 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 		lines = append(lines, "A key whose first message (HEAD) is retrying continues when an attempt succeeds. To intervene for key "+phrase.Name(rejected.Key)+":",
 			o.headCommand(rejected, "retry", "after you have fixed the cause: makes the next attempt now"),
 			o.headCommand(rejected, "discard", "sends the later messages, and never this one"))
+	}
+	if noFunction {
+		lines = append(lines, "A key whose first message (HEAD) has a type without a function waits until you deploy a function for that type, or ignore it.")
 	}
 	if inCall {
 		lines = append(lines, "A key whose first message (HEAD) was in a call during a handover or a stop waits for that call. "+

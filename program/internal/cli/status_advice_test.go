@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -74,6 +76,13 @@ func (o *servedOutbox) prints(command, want, unwanted string) string {
 var threeOfAKey = []outbox.Message{{Topic: "orders", Key: "k"}, {Topic: "orders", Key: "k"}, {Topic: "orders", Key: "k"}}
 
 const intervention = `postrider (retry|release|discard)|to retry, release or discard`
+
+func TestKeysWithoutAFunctionAreNotSaidToContinue(t *testing.T) {
+	o := newServedOutbox(t, "handler:shop", threeOfAKey...)
+	snoozed := outbox.Snooze(time.Minute, errors.New(stored.NoFunction+` type "order.refunded"`))
+	o.park(storage.Outcome{State: outbox.StateRetrying, RetryAfter: time.Minute, Error: snoozed.Error()})
+	o.prints("keys", "waits until you deploy a function", "continue automatically|"+intervention)
+}
 
 func TestInAnOutageTheAdviceIsToWait(t *testing.T) {
 	o := newServedOutbox(t, "sqs://q", threeOfAKey...)

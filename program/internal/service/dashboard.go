@@ -94,7 +94,8 @@ func addDashboard(ctx context.Context, mux *http.ServeMux, listener net.Listener
 	}
 	if !c.Dashboard.Guarded() {
 		const problem = "no dashboard, because it needs a login"
-		const next = "run postrider dashboard in a terminal, or give this relay a token in POSTRIDER_DASHBOARD_TOKEN or dashboard.token_file"
+		const next = "run postrider dashboard in a terminal, or set dashboard.token_file in the settings. " +
+			"A relay also reads POSTRIDER_DASHBOARD_TOKEN, but a worker in Node.js or Python does not"
 		logger.Info(problem, "note", next)
 		mux.HandleFunc("/dashboard/", func(w http.ResponseWriter, _ *http.Request) {
 			respond(w, http.StatusForbidden, problem, next)
