@@ -15,12 +15,28 @@ interface PgConfig {
   ssl?: boolean | DriverSsl;
 }
 
+interface MariaDbPool {
+  once(event: 'acquire', listener: (connection: { opts?: { ssl?: boolean | DriverSsl } }) => void): unknown;
+  getConnection(): Promise<{ release(): Promise<void> }>;
+}
+
+export interface MariaDbAdapter {
+  connect(): Promise<{ underlyingDriver?(): MariaDbPool; dispose(): Promise<void> }>;
+}
+
+interface BunOptions {
+  hostname?: string;
+  sslMode?: number;
+  tls?: boolean | (DriverSsl & { serverName?: string });
+}
+
 interface Shapes {
   $queryRawUnsafe?: unknown;
   _engineConfig?: { adapter?: { adapterName?: string; externalPool?: object | null; config?: PgConfig } };
   getTransactionContext?(): unknown;
   client?: { transacting?: boolean; acquireConnection(): Promise<unknown> };
   connection?: unknown;
+  options?: BunOptions;
   queryRunner?: { databaseConnection?: unknown };
   unsafe?(sql: string): { handler?: { options?: { ssl?: boolean | string | DriverSsl } } };
 }
@@ -62,7 +78,7 @@ export async function sslOfTransaction(tx: unknown): Promise<DriverSsl | false |
   if (shape.getTransactionContext) return sslOfTransaction(shape.getTransactionContext() ?? {}); // MikroORM 6
   if (shape.client?.transacting) return sslOfConnection(await shape.client.acquireConnection()); // Knex
   const driver = (behindDrizzle(tx) ?? shape.queryRunner?.databaseConnection ?? tx) as Shapes; // or behind TypeORM
-  if (has(driver.unsafe)) return sslOfSqlTag(driver);
+  if (has(driver.unsafe)) return driver.options?.sslMode ? sslOfBun(driver.options) : sslOfSqlTag(driver);
   return sslOfConnection(driver) ?? sslOfConnection(driver.connection); // Sequelize
 }
 
@@ -71,6 +87,50 @@ function sslOfPrisma({ _engineConfig }: Shapes): DriverSsl | false | undefined {
   if (!adapter) return false; // Prisma's own engine has only the URL
   if (adapter.externalPool) return sslOfPool(adapter.externalPool);
   return adapter.adapterName === '@prisma/adapter-pg' && adapter.config ? sslOfPgConfig(adapter.config) : undefined;
+}
+
+/** Returns Prisma's adapter for MariaDB, if the transaction has one. */
+export function mariaDbAdapterOf(tx: unknown): MariaDbAdapter | undefined {
+  const adapter = (tx as Shapes)._engineConfig?.adapter;
+  return adapter?.adapterName === '@prisma/adapter-mariadb' ? (adapter as MariaDbAdapter) : undefined;
+}
+
+/**
+ * The adapter and its pool keep their settings in private fields, but the pool's event shows those of a connection.
+ * So this borrows one. Call it outside a transaction, because the application's pool may have no second connection.
+ */
+export async function sslOfMariaDbAdapter(adapter: MariaDbAdapter): Promise<DriverSsl | false | undefined> {
+  const connected = await adapter.connect().catch(() => undefined); // with disposeExternalPool it connects only once
+  try {
+    const pool = connected?.underlyingDriver?.();
+    if (!pool) return undefined;
+    let ssl: boolean | DriverSsl | undefined;
+    pool.once('acquire', (connection) => (ssl = connection.opts?.ssl));
+    await (await pool.getConnection()).release();
+    return typeof ssl === 'object' ? ssl : Boolean(ssl) && {};
+  } finally {
+    await connected?.dispose(); // ends the pool, unless it is the application's
+  }
+}
+
+/** Bun derives this number from the URL and the options. Below these are disable and prefer. */
+const bunModes = { require: 2, verifyCa: 3, verifyFull: 4 };
+
+async function sslOfBun({ hostname, sslMode = 0, tls }: BunOptions): Promise<DriverSsl | false> {
+  if (sslMode < bunModes.require) return false;
+  const { serverName, ...options } = typeof tls === 'object' ? tls : {};
+  // A certificate or key can be a Bun.file.
+  const read = (pem: string | Uint8Array | Blob): Promise<string> => new Blob([pem as Blob]).text();
+  for (const name of ['ca', 'cert', 'key'] as const) {
+    if (options[name])
+      Object.assign(options, { [name]: (await Promise.all([options[name]].flat().map(read))).join('\n') });
+  }
+  return {
+    ...options,
+    servername: serverName === hostname ? undefined : serverName, // the relay's URL may name another host
+    rejectUnauthorized: sslMode >= bunModes.verifyCa,
+    verifyIdentity: sslMode >= bunModes.verifyFull,
+  };
 }
 
 /** postgres.js 4 has its options on a query, which runs only if it is awaited (`secureOptions` in its src/socket.js). */

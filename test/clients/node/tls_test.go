@@ -9,12 +9,13 @@ import (
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/certs"
+	"github.com/postrider/postrider/test/internal/npm"
 )
 
 func TestTheWorkerVerifiesTheServer(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	run := func(t *testing.T, server string, files certs.Files) {
+	run := func(t *testing.T, server string, files certs.Files, script string, env ...string) {
 		paths, err := json.Marshal(files)
 		if err != nil {
 			t.Fatal(err)
@@ -24,12 +25,19 @@ func TestTheWorkerVerifiesTheServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		as := func(user string) string { return u.Scheme + "://" + user + "@" + u.Host + u.Path }
-		shell(t, installedProject(t), `case $DATABASE_URL in postgres*) ../node_modules/.bin/prisma generate; esac; exec node --test-reporter=spec tls.test.js`,
-			"DATABASE_URL="+as(certs.TLSRole), "CERTIFICATE_URL="+as(certs.ClientName), "FILES="+string(paths), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath())
+		shell(t, installedProject(t), script, append(env, "DATABASE_URL="+as(certs.TLSRole), "CERTIFICATE_URL="+as(certs.ClientName),
+			"FILES="+string(paths), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath())...)
 	}
+	const inNode = `../node_modules/.bin/prisma generate; exec node --test-reporter=spec tls.test.js`
 	t.Run("PostgreSQL", func(t *testing.T) {
 		server, files := certs.Postgres(t)
-		run(t, server.URL("postgres"), files)
+		run(t, server.URL("postgres"), files, inNode)
+	})
+	t.Run("Bun", func(t *testing.T) {
+		testsize.Soak(t)
+		server, files := certs.Postgres(t)
+		run(t, server.URL("postgres"), files, `postrider migrate up --database "$DATABASE_URL"; for bun in "$MODULES"/@oven/*/bin/bun; do exec "$bun" bun-tls.js; done`,
+			"MODULES="+npm.Modules(t, "testdata/bun"), "DO_NOT_TRACK=1")
 	})
 	t.Run("MariaDB", func(t *testing.T) {
 		files, err := certs.Write(t.TempDir())
@@ -44,6 +52,6 @@ func TestTheWorkerVerifiesTheServer(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		run(t, mysqltest.URL(root), files)
+		run(t, mysqltest.URL(root), files, `sed -i s/postgresql/mysql/ schema.prisma; `+inNode)
 	})
 }
