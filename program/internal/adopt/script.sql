@@ -377,7 +377,7 @@ BEGIN
 		moved := m.id = (was ->> 'id')::uuid;
 		-- This goes on only where the trigger for UPDATEs would fire.
 		IF moved AND NOT (m.state = 'pending' AND (was ->> 'state' IN ('sent', 'failed')
-			{{- if not .AtCommit}} OR was -> 'payload' <> to_jsonb(sha256(m.payload)){{end}})) THEN
+			{{- if and .HasStatus (not .AtCommit)}} OR was -> 'payload' <> to_jsonb(sha256(m.payload)){{end}})) THEN
 			RETURN NULL;
 		END IF;
 	END IF;

@@ -66,9 +66,6 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 		}
 	case !p.deletes:
 		p.note("No column shows which rows are sent, so Postrider changes no row. To mark sent rows, add --map status=COLUMN, or --map sent_at=COLUMN for a timestamp. To delete them, add --delete-sent.")
-		if !p.AtCommit {
-			p.setRenewed(nil, m["payload"].column)
-		}
 		return nil
 	}
 	if sentAt != nil {

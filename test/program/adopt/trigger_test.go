@@ -97,23 +97,6 @@ func TestUpdatesAreNotMissedInSilence(t *testing.T) {
 	r.run(1, "2 rows of table", "status", "--check")
 }
 
-func TestAChangedPayloadIsReportedWithoutAStatus(t *testing.T) {
-	t.Parallel()
-	for name, table := range map[string]string{
-		"plain": `CREATE TABLE outbox (id bigserial PRIMARY KEY, key text, payload text, day int DEFAULT 1)`,
-		"moved": `CREATE TABLE outbox (id bigserial, key text, payload text, day int DEFAULT 1) PARTITION BY LIST (day);
-			CREATE TABLE day1 PARTITION OF outbox FOR VALUES IN (1); CREATE TABLE later PARTITION OF outbox DEFAULT`,
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRig(t, table)
-			r.adopt()
-			r.exec(`INSERT INTO outbox (key, payload) VALUES ('a', 'draft'), ('b', 'final')`)
-			r.exec(`UPDATE outbox SET payload = 'final', day = 2`)
-			r.run(1, "1 row of table", "status", "--check")
-		})
-	}
-}
-
 // doctor names each way around the trigger, and the command that it prints sends the rows.
 func TestDoctorFindsMissedRows(t *testing.T) {
 	t.Parallel()
