@@ -15,15 +15,6 @@ interface PgConfig {
   ssl?: boolean | DriverSsl;
 }
 
-interface MariaDbPool {
-  once(event: 'acquire', listener: (connection: { opts?: { ssl?: boolean | DriverSsl } }) => void): unknown;
-  getConnection(): Promise<{ release(): Promise<void> }>;
-}
-
-export interface MariaDbAdapter {
-  connect(): Promise<{ underlyingDriver?(): MariaDbPool; dispose(): Promise<void> }>;
-}
-
 interface BunOptions {
   hostname?: string;
   sslMode?: number;
@@ -87,30 +78,6 @@ function sslOfPrisma({ _engineConfig }: Shapes): DriverSsl | false | undefined {
   if (!adapter) return false; // Prisma's own engine has only the URL
   if (adapter.externalPool) return sslOfPool(adapter.externalPool);
   return adapter.adapterName === '@prisma/adapter-pg' && adapter.config ? sslOfPgConfig(adapter.config) : undefined;
-}
-
-/** Returns Prisma's adapter for MariaDB, if the transaction has one. */
-export function mariaDbAdapterOf(tx: unknown): MariaDbAdapter | undefined {
-  const adapter = (tx as Shapes)._engineConfig?.adapter;
-  return adapter?.adapterName === '@prisma/adapter-mariadb' ? (adapter as MariaDbAdapter) : undefined;
-}
-
-/**
- * The adapter and its pool keep their settings in private fields, but the pool's event shows those of a connection.
- * So this borrows one. Call it outside a transaction, because the application's pool may have no second connection.
- */
-export async function sslOfMariaDbAdapter(adapter: MariaDbAdapter): Promise<DriverSsl | false | undefined> {
-  const connected = await adapter.connect().catch(() => undefined); // with disposeExternalPool it connects only once
-  try {
-    const pool = connected?.underlyingDriver?.();
-    if (!pool) return undefined;
-    let ssl: boolean | DriverSsl | undefined;
-    pool.once('acquire', (connection) => (ssl = connection.opts?.ssl));
-    await (await pool.getConnection()).release();
-    return typeof ssl === 'object' ? ssl : Boolean(ssl) && {};
-  } finally {
-    await connected?.dispose(); // ends the pool, unless it is the application's
-  }
 }
 
 /** Bun derives this number from the URL and the options. Below these are disable and prefer. */

@@ -79,23 +79,13 @@ const libraries = {
     return [(body) => orm.em.fork().transactional(body), () => orm.close()];
   },
   async Prisma(ssl) {
-    if (isMysql) return prismaWith(new (await import('@prisma/adapter-mariadb')).PrismaMariaDb(mariaDbSettings(ssl)));
-    return prismaWith(new (await import('@prisma/adapter-pg')).PrismaPg({ connectionString: databaseUrl, ssl }));
+    const [{ PrismaPg }, { PrismaClient }] = await Promise.all([import('@prisma/adapter-pg'), import('./generated/index.js')]);
+    const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: databaseUrl, ssl }) });
+    return [(body) => prisma.$transaction(body, { maxWait: 60_000, timeout: 2 ** 31 - 1 }), () => prisma.$disconnect()];
   },
 };
 
-async function prismaWith(adapter) {
-  const prisma = new (await import('./generated/index.js')).PrismaClient({ adapter });
-  return [(body) => prisma.$transaction(body, { maxWait: 60_000, timeout: 2 ** 31 - 1 }), () => prisma.$disconnect()];
-}
-
-// Without a server name, the driver first checks the certificate against "localhost".
-function mariaDbSettings(ssl) {
-  const { hostname: host, port, username: user, pathname } = new URL(databaseUrl);
-  return { host, port, user, database: pathname.slice(1), ssl: { ...ssl, host }, connectionLimit: 1, connectTimeout: 60_000, acquireTimeout: 90_000 };
-}
-
-const quick = isMysql ? ['driver', 'MikroORM', 'Prisma'] : ['driver', 'Drizzle', 'Knex', 'MikroORM', 'postgres.js', 'Prisma'];
+const quick = isMysql ? ['driver', 'MikroORM'] : ['driver', 'Drizzle', 'Knex', 'MikroORM', 'postgres.js', 'Prisma'];
 for (const name of process.env.FULL === 'true' && !isMysql ? Object.keys(libraries) : quick) {
   test(`the relay verifies as the driver behind a transaction does: ${name}`, async (t) => {
     const [strict, closeStrict] = await libraries[name]({ ca });
@@ -106,16 +96,6 @@ for (const name of process.env.FULL === 'true' && !isMysql ? Object.keys(librari
     // Heroku hands out no parameter, and RDS and Supabase this one.
     await run({ transaction: trusting, databaseUrl: otherName });
     await run({ transaction: trusting, databaseUrl: `${otherName}?${isMysql ? 'ssl-mode=REQUIRED' : 'sslmode=require'}` });
-  });
-}
-
-if (isMysql) {
-  test("the relay verifies as the pool of Prisma's adapter does, and leaves it open", async (t) => {
-    const pool = (await import('mariadb')).createPool(mariaDbSettings({ ca }));
-    t.after(() => pool.end());
-    const [strict] = await prismaWith(new (await import('@prisma/adapter-mariadb')).PrismaMariaDb(pool));
-    await assert.rejects(run({ transaction: strict, databaseUrl: otherName }), /not localhost/);
-    await run({ transaction: strict });
   });
 }
 

@@ -28,7 +28,7 @@ func TestTheWorkerVerifiesTheServer(t *testing.T) {
 		shell(t, installedProject(t), script, append(env, "DATABASE_URL="+as(certs.TLSRole), "CERTIFICATE_URL="+as(certs.ClientName),
 			"FILES="+string(paths), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath())...)
 	}
-	const inNode = `../node_modules/.bin/prisma generate; exec node --test-reporter=spec tls.test.js`
+	const inNode = `case $DATABASE_URL in postgres*) ../node_modules/.bin/prisma generate; esac; exec node --test-reporter=spec tls.test.js`
 	t.Run("PostgreSQL", func(t *testing.T) {
 		server, files := certs.Postgres(t)
 		run(t, server.URL("postgres"), files, inNode)
@@ -52,6 +52,6 @@ func TestTheWorkerVerifiesTheServer(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		run(t, mysqltest.URL(root), files, `sed -i s/postgresql/mysql/ schema.prisma; `+inNode)
+		run(t, mysqltest.URL(root), files, inNode)
 	})
 }
