@@ -22,6 +22,7 @@ _WRITE = re.compile(
     r"\s*(INSERT|UPDATE|DELETE|REPLACE|MERGE|WITH\b.*[()]\s*((INSERT|MERGE)\s+INTO|UPDATE\s.*\sSET|DELETE\s.*FROM))\b",
     re.IGNORECASE | re.DOTALL,
 )
+_WITH = re.compile(r"\s*WITH\b", re.IGNORECASE)
 _PROCEDURE = re.compile(r"\s*(CALL|DO)\b", re.IGNORECASE)
 _END = re.compile(r"(^|;)\s*(COMMIT|ROLLBACK)\b", re.IGNORECASE)  # also ROLLBACK TO, which may undo every write
 
@@ -75,9 +76,19 @@ def has_unflushed(session: Any) -> bool:
 
 
 def _is_write(sql: str, connection: Any, cursor: Any) -> bool:
+    is_postgresql = connection.dialect.name == "postgresql"
     if _PROCEDURE.match(sql):  # one with a result may only read, and on MySQL it may have committed
-        return connection.dialect.name == "postgresql" and cursor.description is None
-    return bool(_WRITE.match(sql)) and cursor.rowcount > 0
+        return is_postgresql and cursor.description is None and _has_transaction_id(connection)
+    if not _WRITE.match(sql) or cursor.rowcount <= 0:
+        return False
+    if is_postgresql and _WITH.match(sql):  # the rows may be those of its SELECT
+        return _has_transaction_id(connection)
+    return True
+
+
+def _has_transaction_id(connection: Any) -> bool:
+    """PostgreSQL assigns one at the first write or row lock."""
+    return bool(connection.exec_driver_sql("SELECT pg_current_xact_id_if_assigned() IS NOT NULL").scalar())
 
 
 def _autocommits(connection: Any) -> bool:

@@ -215,6 +215,8 @@ class InFlask(Case):
             reads += ["DO 0"]
         else:
             reads += [
+                "DO $$ BEGIN PERFORM 1; END $$",
+                "WITH x AS (INSERT INTO flask_rows (topic) SELECT {} WHERE false) SELECT 1",
                 "WITH x AS (SELECT id FROM flask_rows FOR NO KEY UPDATE) SELECT count(*) FROM x",
                 "WITH x AS (UPDATE flask_rows SET n = 1 WHERE topic = {} RETURNING id) SELECT * FROM x",
                 "EXPLAIN (COSTS OFF) DELETE FROM flask_rows",
