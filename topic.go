@@ -149,7 +149,7 @@ func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox
 
 // Decode validates a message and returns its payload, for use in a handler of package inbox. It ignores
 // unknown fields, and rejects a message of another topic or type. A structured CloudEvent is decoded
-// as a whole, and rejected unless T keeps its field data, data_base64 or specversion.
+// as a whole, and rejected unless T keeps its field data, data_base64 or specversion, or has UnmarshalJSON.
 func (t *Topic[T]) Decode(m outbox.Message) (T, error) {
 	if event := contract.EventOf(&m); event != t.event {
 		var zero T

@@ -85,12 +85,22 @@ func TestDecodeTakesOnlyItsOwnEvent(t *testing.T) {
 	wantError(t, err, `cannot decode a message of topic "invoices"`)
 }
 
+// unwrappedOrder decodes itself from an event.
+type unwrappedOrder struct{ Order }
+
+func (o *unwrappedOrder) UnmarshalJSON(event []byte) error {
+	return json.Unmarshal(event, &struct{ Data *Order }{&o.Order})
+}
+
 func TestAStructuredCloudEventNeedsTheTypeOfAnEvent(t *testing.T) {
 	m := order("", "1")
 	m.ContentType = "application/cloudevents+json; charset=utf-8"
 	m.Payload = []byte(`{"specversion":"1.0","id":"event","source":"/shop","type":"orders","data":{"id":"7","total":12}}`)
 	if got, err := Orders.Decode(m); !strings.Contains(fmt.Sprint(err), "a whole CloudEvent") || got != (Order{}) {
 		t.Errorf("as an order: %+v, %v", got, err)
+	}
+	if got, err := postrider.NewTopic[unwrappedOrder]("orders").Decode(m); err != nil || got.Total != 12 {
+		t.Errorf("with UnmarshalJSON: %+v, %v", got, err)
 	}
 	type event struct{ Data Order }
 	if got, err := postrider.NewTopic[event]("orders").Decode(m); err != nil || got.Data != (Order{ID: "7", Total: 12}) {

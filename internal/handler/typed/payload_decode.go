@@ -40,7 +40,11 @@ func CheckEnvelope[T any](contentType string, data T) error {
 	if !strings.HasPrefix(strings.ToLower(strings.TrimSpace(contentType)), "application/cloudevents+json") {
 		return nil
 	}
-	// Encoding also tells for maps, raw JSON and types that decode themselves.
+	_, decodesPointer := any(&data).(json.Unmarshaler)
+	if _, decodesItself := any(data).(json.Unmarshaler); decodesItself || decodesPointer {
+		return nil // it may unwrap the event
+	}
+	// Encoding tells which fields the type has kept, also for a map.
 	var event struct {
 		SpecVersion json.RawMessage `json:"specversion"`
 		Data        json.RawMessage `json:"data"`
