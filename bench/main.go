@@ -5,7 +5,7 @@
 //	go run ./bench drain --n 200000 --rounds 3
 //	go run ./bench drain --contenders select,postrider
 //
-// Sections drain, held, latency and kafka make the comparison in docs/reference/comparison.md.
+// Sections drain, latency and kafka make the comparison in docs/reference/comparison.md.
 // Debezium needs Java and Maven, and is left out without Java.
 //
 // Section wal is about the write-ahead log: how fast a backlog is drained that
