@@ -196,7 +196,9 @@ func (v *verifyCommand) finish(ctx context.Context, o *office, run *verify.Run, 
 		paused := o.pauses(ctx, admin.Replay, map[string]int64{run.Route: int64(done.Changed)})
 		err = errors.Join(err, printLines(o.p.Stdout, append(replayedLines(done, run.Missing), paused...)...))
 	}
-	if err == nil && (v.Check && (run.Failed() || run.Undecided > 0) || done != nil && done.Changed < run.Missing) {
+	checkFails := v.Check && (run.Failed() || run.Undecided > 0)
+	replaySkipped := done != nil && done.Changed < run.Missing
+	if err == nil && (checkFails || replaySkipped) {
 		return &advice.AlreadySaid{Err: errors.New("messages are missing or undecided")}
 	}
 	return err
