@@ -235,11 +235,15 @@ func TestUpgradeThatLeavesThisVersionOut(t *testing.T) {
 	if n := tr.published(); n != published {
 		t.Errorf("%d more were published", n-published)
 	}
-	for _, r := range []string{"member", "mark"} {
+	// A relay whose heartbeat overlaps the migration joins once more, and leaves again. Its row then stays as a record.
+	await(t, "no relay is registered", func() bool {
 		var n int
-		if err := tr.pool.QueryRow(t.Context(), `SELECT count(*) FROM postrider.`+r).Scan(&n); err != nil || n > 0 {
-			t.Errorf("%d rows in %s, %v", n, r, err)
-		}
+		err := tr.pool.QueryRow(t.Context(), `SELECT count(*) FROM postrider.member WHERE expires > '-infinity'`).Scan(&n)
+		return err == nil && n == 0
+	})
+	var marks int
+	if err := tr.pool.QueryRow(t.Context(), `SELECT count(*) FROM postrider.mark`).Scan(&marks); err != nil || marks > 0 {
+		t.Errorf("%d rows in mark, %v", marks, err)
 	}
 	if _, err := postgres.Look(t.Context(), tr.pool, "", storage.Member{Owner: "late"}, time.Minute); !errors.Is(err, postgres.ErrNewerSchema) {
 		t.Errorf("joining: %v", err)
