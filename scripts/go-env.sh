@@ -1,12 +1,12 @@
 # What the demo and all parts of the tests share. With the same settings, none compiles what another has compiled.
 
-# Without inlining (-l) and tables for debuggers, the compiler takes about a third less time. Code that
-# computes much keeps inlining: the standard library, SQLite, staticcheck and the model.
-# The last pattern that matches a package decides.
-gcflags="'-gcflags=all=-dwarf=false -l'"
-for pattern in std golang.org/x/... modernc.org/... honnef.co/... github.com/postrider/postrider/test/model/...; do
-	gcflags+=" -gcflags=$pattern=-dwarf=false"
-done
+# Without tables for debuggers and without inlining (-l), the compiler takes about a third less time. Most code
+# comes from github.com. What computes much keeps inlining: the standard library, SQLite, staticcheck and the model.
+#
+# The last pattern that matches a package decides. Use only import paths: the patterns std and work miss packages
+# that only tests import. Their flags would then depend on the command line, and each command would compile them again.
+gcflags="-gcflags=all=-dwarf=false '-gcflags=github.com/...=-dwarf=false -l'"
+gcflags+=" -gcflags=github.com/postrider/postrider/test/model/...=-dwarf=false"
 
 # Without paths in what is compiled, all clones on a machine share the build cache.
 export GOFLAGS="-trimpath $gcflags ${GOFLAGS:-}"
