@@ -32,17 +32,17 @@ const EnvFlavor = "POSTRIDER_TEST_MYSQL"
 
 var flavors = []Flavor{MariaDB, MySQL8, MySQL9, mysqlserver.MySQL80}
 
-// Each runs test on MariaDB and MySQL8, and at full size also on MySQL9 and MySQL 8.0.
+// Each runs test on MariaDB and MySQL8, and in the whole matrix also on MySQL9 and MySQL 8.0.
 func Each(t *testing.T, test func(t *testing.T, f Flavor)) {
 	t.Helper()
-	run(t, flavors[:testsize.Pick(2, 4)], test)
+	run(t, testsize.Sample(flavors, MariaDB, MySQL8), test)
 }
 
-// One is like Each, but uses only MariaDB below full size. It is for expensive tests of code that
+// One is like Each, but uses only MariaDB outside the whole matrix. It is for expensive tests of code that
 // does not depend on the kind of server.
 func One(t *testing.T, test func(t *testing.T, f Flavor)) {
 	t.Helper()
-	run(t, flavors[:testsize.Pick(1, 4)], test)
+	run(t, testsize.Sample(flavors, MariaDB), test)
 }
 
 func run(t *testing.T, on []Flavor, test func(*testing.T, Flavor)) {

@@ -9,7 +9,7 @@
 //
 // It exits with 1 if a test failed, if a package did not build or run, or if no test ran. With
 // CI=true and a size in POSTRIDER_TEST_SIZE, a skipped test counts as a failure too, unless
-// testsize.Soak skipped it.
+// testsize.Matrix or testsize.Soak skipped it.
 package main
 
 import (

@@ -37,7 +37,7 @@ const costliestPackages = 5
 type report struct {
 	out     io.Writer
 	verbose bool
-	strict  bool // a skip fails the run, unless the test is left to `make soak`
+	strict  bool // a skip fails the run, unless the test is left to `make matrix` or `make soak`
 
 	mu     sync.Mutex        // guards what follows while inputs are read
 	output map[test][]string // what each test printed; deleted once it has passed
@@ -212,7 +212,7 @@ func (r *report) printCPU() {
 func (r *report) printSkips() (forbidden int) {
 	counts := map[string]int{}
 	for _, s := range r.skipped {
-		if r.strict && s.said != testsize.SoakOnly {
+		if r.strict && s.said != testsize.MatrixOnly && s.said != testsize.SoakOnly {
 			fmt.Fprintf(r.out, "FAILED: %s %s was skipped: %s\n", s.pkg, s.name, s.said)
 			forbidden++
 			continue

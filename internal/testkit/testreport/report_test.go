@@ -64,8 +64,12 @@ func TestVerdicts(t *testing.T) {
 			in: passing() + skipping("TestContainer"), lax: true,
 			code: 0, last: "1 passed, 0 failed, 1 skipped", has: "skipped 1: no engine here",
 		},
+		"a test may be left to make matrix": {
+			in:   passing() + skippingBecause("TestOnMySQL", testsize.MatrixOnly),
+			code: 0, last: "1 passed, 0 failed, 1 skipped", has: "skipped 1: " + testsize.MatrixOnly,
+		},
 		"a test may be left to make soak": {
-			in:   passing() + skippingBecause("TestMatrix", testsize.SoakOnly),
+			in:   passing() + skippingBecause("TestLongLoad", testsize.SoakOnly),
 			code: 0, last: "1 passed, 0 failed, 1 skipped", has: "skipped 1: " + testsize.SoakOnly,
 		},
 		"a package has its CPU time": {

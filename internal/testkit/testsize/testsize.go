@@ -1,9 +1,13 @@
 // Package testsize is the one setting that decides how much the tests do.
 //
-// The numbers of rounds, seeds and rows are small unless POSTRIDER_TEST_SIZE says otherwise:
-// `make test-all` sets short, and `make soak` sets full. Without the variable, as in `make test`
-// and a plain `go test`, slow tests are left out. A test that uses a random seed logs it. Set
-// POSTRIDER_TEST_SEED to run the test again with that seed.
+// POSTRIDER_TEST_SIZE has four levels, and each does all that the one before it does:
+//
+//	unset   `make test` and a plain `go test`: slow tests are left out
+//	short   `make test-all`: every behaviour, on a sample of the databases, drivers and languages
+//	matrix  `make matrix`: on all of them
+//	full    `make soak`: with many rounds, seeds and rows, and long loads
+//
+// A test that uses a random seed logs it. Set POSTRIDER_TEST_SEED to run the test again with that seed.
 package testsize
 
 import (
@@ -17,7 +21,7 @@ import (
 
 // These environment variables control the tests.
 const (
-	EnvSize   = "POSTRIDER_TEST_SIZE"   // "full"; any other value means short
+	EnvSize   = "POSTRIDER_TEST_SIZE"   // "matrix" or "full"; any other value means short
 	EnvSeed   = "POSTRIDER_TEST_SEED"   // the seed that a failed test logged: a signed 64-bit integer in decimal
 	EnvCommit = "POSTRIDER_TEST_COMMIT" // the commit from which all seeds follow; unset, they are random
 )
@@ -34,11 +38,34 @@ func Slow(t testing.TB) {
 	}
 }
 
-// SoakOnly is the reason that Soak gives. It is the only one for which CI may skip a test.
-const SoakOnly = "too slow for CI: run `make soak`"
+// These are the reasons that Matrix and Soak give, and the only ones for which CI may skip a test.
+const (
+	MatrixOnly = "another variant runs in CI: run `make matrix`"
+	SoakOnly   = "too slow for CI: run `make soak`"
+)
 
-// Soak skips the test below full size. Call it first in an expensive test whose behaviour a cheaper
-// test covers in CI.
+// Wide reports whether a test runs on every database, driver, language and release, and not on a sample.
+func Wide() bool { return Full() || os.Getenv(EnvSize) == "matrix" }
+
+// Matrix skips the test unless Wide is true. Call it first in a test that repeats another on a different
+// database, driver, language or release, and name that other test beside the call.
+func Matrix(t testing.TB) {
+	t.Helper()
+	if !Wide() {
+		t.Skip(MatrixOnly)
+	}
+}
+
+// Sample returns all if Wide is true, and otherwise only the chosen ones.
+func Sample[T any](all []T, chosen ...T) []T {
+	if Wide() {
+		return all
+	}
+	return chosen
+}
+
+// Soak skips the test below full size. Call it first in a long load, or another expensive test whose
+// behaviour a cheaper test covers in CI.
 func Soak(t testing.TB) {
 	t.Helper()
 	if !Full() {

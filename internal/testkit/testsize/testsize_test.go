@@ -2,6 +2,7 @@ package testsize
 
 import (
 	"flag"
+	"slices"
 	"testing"
 )
 
@@ -31,7 +32,7 @@ func TestSlowTestsRunWithASizeOrByName(t *testing.T) {
 }
 
 func TestSoakTestsRunOnlyAtFullSize(t *testing.T) {
-	for size, skipped := range map[string]bool{"": true, "short": true, "full": false} {
+	for size, skipped := range map[string]bool{"": true, "short": true, "matrix": true, "full": false} {
 		t.Setenv(EnvSize, size)
 		s := &skipper{TB: t}
 		if Soak(s); s.skipped != skipped {
@@ -40,8 +41,22 @@ func TestSoakTestsRunOnlyAtFullSize(t *testing.T) {
 	}
 }
 
+func TestTheWholeMatrixRunsInMatrixAndSoak(t *testing.T) {
+	all := []string{"postgres", "sqlite"}
+	for size, want := range map[string][]string{"": all[1:], "short": all[1:], "matrix": all, "full": all} {
+		t.Setenv(EnvSize, size)
+		if got := Sample(all, "sqlite"); !slices.Equal(got, want) {
+			t.Errorf("size %q: the sample is %q", size, got)
+		}
+		s := &skipper{TB: t}
+		if Matrix(s); s.skipped != (len(want) < len(all)) {
+			t.Errorf("size %q: skipped is %t", size, s.skipped)
+		}
+	}
+}
+
 func TestPickFollowsTheEnvironment(t *testing.T) {
-	for value, want := range map[string]int{"": 3, "short": 3, "full": 3000, "FULL": 3} {
+	for value, want := range map[string]int{"": 3, "short": 3, "matrix": 3, "full": 3000, "FULL": 3} {
 		t.Setenv(EnvSize, value)
 		if got := Pick(3, 3000); got != want {
 			t.Errorf("%s=%q: %d, want %d", EnvSize, value, got, want)
