@@ -1,21 +1,20 @@
 #!/bin/bash
-# Runs the tests of one part of scripts/parts.sh: scripts/test.sh PART
+# Runs the tests of some parts of scripts/parts.sh, all in one queue: scripts/test.sh PART...
 #
 # Without POSTRIDER_TEST_SIZE, slow tests are skipped and the race detector is off. With it and
-# CI=true, a skipped test fails the run, unless testsize.Soak skipped it.
+# CI=true, a skipped test fails the run, unless testsize.Matrix or testsize.Soak skipped it.
 #
-# The last lines say what failed and what was skipped. All events are in .artifacts/test/PART.
+# The last lines say what failed and what was skipped. All events are in .artifacts/test/events.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 exec </dev/null
 source scripts/go-env.sh
 source scripts/parts.sh
 
-part=$1
 tools=$PWD/bin/test
-events=$PWD/.artifacts/test/$part
+events=$PWD/.artifacts/test/events
 
-packages=$(packages_of "$part") || exit 1
+packages=$(packages_of "$@") || exit 1
 download_modules -test $packages || exit 1
 go build -o "$tools/" ./internal/testkit/testqueue ./internal/testkit/testreport || exit 1
 
@@ -41,7 +40,7 @@ build_programs() {
 	go build -buildvcs=false -ldflags=-w -o "$tools/nats-server" ./test/internal/natsserver/program || return
 	export POSTRIDER_TEST_PROGRAMS=$tools
 }
-if [ "$part" != core ]; then
+if [ "$*" != core ]; then
 	build_programs || exit 1
 fi
 

@@ -12,20 +12,21 @@ import (
 	"testing"
 )
 
-// failingMakefile replaces the work of the parts. The one that $FAILS names fails.
+// failingMakefile replaces the work of the parts. The call that begins with the part in $FAILS fails.
 const failingMakefile = `
 test-all: ; @scripts/test-all.sh $(PARTS)
 check: ; @scripts/test.sh check
-test: ; @scripts/test.sh core
+test: ; @scripts/test.sh $(PARTS)
 tools build: ; @:
 `
 
 const failingTestScript = `#!/bin/sh
-echo "$1" >>ran
+echo "($*)" >>ran
 [ "$1" != "$FAILS" ] && echo "1 passed, 0 failed, 0 skipped"
 `
 
-// runCI runs .ci/run in a tree whose parts do nothing. It returns the parts that ran, and the standard output.
+// runCI runs .ci/run in a tree whose parts do nothing. It returns the parts that ran, those of one queue in
+// parentheses, and the standard output.
 func runCI(t *testing.T, fails string, parts ...string) (ran, out string, err error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -58,13 +59,15 @@ func readFile(t *testing.T, path string) string {
 }
 
 // The test is not parallel: starting a new file could fail with "text file busy" while another test forks.
-func TestOnlyAFailedCheckStopsTheRun(t *testing.T) {
-	const all = "check core brokers faults program clients"
+func TestPartsShareOneQueueAfterCheckHasPassed(t *testing.T) {
+	const all = "(check) (core brokers faults program clients)"
 	for _, c := range []struct{ parts, fails, ran, summary, last string }{
-		{"", "", all, `clients .* ok`, "6 passed, 0 failed, 0 skipped"},
-		{"", "check", "check", `check .* FAILED\ncore .* not run`, "0 passed, 1 failed, 0 skipped"},
-		{"", "core", all, `core .* FAILED\nbrokers .* ok`, "5 passed, 1 failed, 0 skipped"},
-		{"faults check core", "check", "faults check", `core .* not run`, "1 passed, 1 failed, 0 skipped"},
+		{"", "", all, `check .* ok\ntests .* ok`, "2 passed, 0 failed, 0 skipped"},
+		{"", "check", "(check)", `check .* FAILED\ntests .* not run`, "0 passed, 1 failed, 0 skipped"},
+		{"", "core", all, `check .* ok\ntests .* FAILED`, "1 passed, 1 failed, 0 skipped"},
+		{"faults check core", "", "(check) (faults core)", `tests .* ok`, "2 passed, 0 failed, 0 skipped"},
+		{"check", "", "(check)", `^check .* ok\ntotal`, "1 passed, 0 failed, 0 skipped"},
+		{"brokers", "", "(brokers)", `^tests .* ok\ntotal`, "1 passed, 0 failed, 0 skipped"},
 	} {
 		ran, out, err := runCI(t, c.fails, strings.Fields(c.parts)...)
 		if ran != c.ran || (err == nil) != (c.fails == "") {

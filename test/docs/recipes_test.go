@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -16,10 +15,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/servers/installer"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/tools"
 )
 
 func TestTheJavaRecipesRun(t *testing.T) {
@@ -28,10 +27,7 @@ func TestTheJavaRecipesRun(t *testing.T) {
 			t.Skip("this needs JDK 25 and Maven")
 		}
 	}
-	pom := []byte(textOf(t, "testdata/recipes/pom.xml"))
-	jars, err := installer.Cached(t.Context(), installer.CacheName("spring", pom), func(ctx context.Context, dir string) error {
-		return installer.Maven(ctx, pom, dir)
-	})
+	jars, err := tools.Spring(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,11 +14,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/servers/installer"
 	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/tools"
 )
 
 // The server's clock and that of this machine differ by an hour: what is due, what
@@ -27,7 +27,7 @@ import (
 // so it is the server that is told another one.)
 func TestClocksThatDiffer(t *testing.T) {
 	t.Parallel()
-	preload, err := installer.Debian(t.Context(), func() string { return findLibrary("faketime/libfaketime.so.1") }, "libfaketime")
+	preload, err := tools.Faketime(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/servers/installer"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/pgbouncer"
+	"github.com/postrider/postrider/test/internal/tools"
 )
 
 // doctor asks for the line of a name and a level; nil: there is none.
@@ -68,7 +68,7 @@ func TestDoctorThroughAPooler(t *testing.T) {
 // A clock that is wrong is told.
 func TestDoctorWithClocksThatDiffer(t *testing.T) {
 	t.Parallel()
-	preload, err := installer.Debian(t.Context(), func() string { return findLibrary("faketime/libfaketime.so.1") }, "libfaketime")
+	preload, err := tools.Faketime(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

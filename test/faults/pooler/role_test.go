@@ -2,7 +2,6 @@ package pooler
 
 import (
 	"net/url"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -33,13 +32,4 @@ func as(t testing.TB, db, role string) string {
 	}
 	u.User = url.UserPassword(role, canary)
 	return u.String()
-}
-
-// findLibrary looks where Debian puts libraries.
-func findLibrary(name string) string {
-	found, _ := filepath.Glob("/usr/lib/*/" + name)
-	if len(found) == 0 {
-		return ""
-	}
-	return found[0]
 }

@@ -2,6 +2,7 @@ package npm
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,10 +17,17 @@ const client = "../../../clients/node"
 // in a cache, so do not change it.
 func Modules(t testing.TB, from string) string {
 	t.Helper()
-	dir := cached(t, "npm", from, []string{"package.json", "package-lock.json"}, func(ctx context.Context, dir string) error {
+	modules, err := InstallModules(t.Context(), from)
+	check(t, err)
+	return modules
+}
+
+// InstallModules is Modules for programs that are no tests.
+func InstallModules(ctx context.Context, from string) (string, error) {
+	dir, err := cached(ctx, "npm", from, []string{"package.json", "package-lock.json"}, func(ctx context.Context, dir string) error {
 		return installer.Run(ctx, dir, "npm", "ci", "--prefer-offline", "--no-audit", "--no-fund", "--no-update-notifier", "--ignore-scripts")
 	})
-	return filepath.Join(dir, "node_modules")
+	return filepath.Join(dir, "node_modules"), err
 }
 
 // Packed returns the path of the file that `npm pack` makes of clients/node. The build checks the
@@ -32,12 +40,13 @@ func Packed(t testing.TB) string {
 func packed(t testing.TB, client string) string {
 	t.Helper()
 	modules := Modules(t, client)
-	dir := cached(t, "npm-postrider", client, []string{"*.json", "build.js", "README.md", "LICENSE", "src/*"}, func(ctx context.Context, dir string) error {
+	dir, err := cached(t.Context(), "npm-postrider", client, []string{"*.json", "build.js", "README.md", "LICENSE", "src/*"}, func(ctx context.Context, dir string) error {
 		if err := os.Symlink(modules, filepath.Join(dir, "node_modules")); err != nil {
 			return err
 		}
 		return installer.Run(ctx, dir, "npm", "pack", "--no-update-notifier")
 	})
+	check(t, err)
 	files, _ := filepath.Glob(filepath.Join(dir, "postrider-*.tgz"))
 	if len(files) != 1 {
 		t.Fatalf("npm pack has made %v in %s", files, dir)
@@ -59,35 +68,35 @@ func ProjectWith(t testing.TB, from, client string) string {
 	above := t.TempDir()
 	dir := filepath.Join(above, "project")
 	unpacked := filepath.Join(dir, "node_modules", "postrider")
-	write(t, dir, read(t, from, "*.*js*"))
-	if err := os.Symlink(Modules(t, from), filepath.Join(above, "node_modules")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(unpacked, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := installer.Run(t.Context(), unpacked, "tar", "-xzf", packed(t, client), "--strip-components=1"); err != nil {
-		t.Fatal(err)
-	}
+	files, err := read(from, "*.*js*")
+	check(t, err)
+	check(t, write(dir, files))
+	check(t, os.Symlink(Modules(t, from), filepath.Join(above, "node_modules")))
+	check(t, os.MkdirAll(unpacked, 0o755))
+	check(t, installer.Run(t.Context(), unpacked, "tar", "-xzf", packed(t, client), "--strip-components=1"))
 	return dir
 }
 
 // cached returns a folder of the cache, in which build has run on a copy of the files.
-func cached(t testing.TB, name, from string, patterns []string, build func(ctx context.Context, dir string) error) string {
-	t.Helper()
-	files := read(t, from, patterns...)
+func cached(ctx context.Context, name, from string, patterns []string, build func(ctx context.Context, dir string) error) (string, error) {
+	files, err := read(from, patterns...)
+	if err != nil {
+		return "", err
+	}
 	var all [][]byte
 	for _, f := range files {
 		all = append(all, []byte(f.name), f.text)
 	}
-	dir, err := installer.Cached(t.Context(), installer.CacheName(name, all...), func(ctx context.Context, dir string) error {
-		write(t, dir, files)
+	dir, err := installer.Cached(ctx, installer.CacheName(name, all...), func(ctx context.Context, dir string) error {
+		if err := write(dir, files); err != nil {
+			return err
+		}
 		return build(ctx, dir)
 	})
 	if err != nil {
-		t.Fatalf("%s (needs Node.js 26 with npm): %v", from, err)
+		return "", fmt.Errorf("%s (needs Node.js 26 with npm): %w", from, err)
 	}
-	return dir
+	return dir, nil
 }
 
 type file struct {
@@ -95,32 +104,37 @@ type file struct {
 	text []byte
 }
 
-func read(t testing.TB, from string, patterns ...string) (files []file) {
-	t.Helper()
+func read(from string, patterns ...string) (files []file, err error) {
 	for _, pattern := range patterns {
 		paths, _ := filepath.Glob(filepath.Join(from, pattern))
 		for _, path := range paths {
 			text, err := os.ReadFile(path)
 			if err != nil {
-				t.Fatal(err)
+				return nil, err
 			}
 			name, _ := filepath.Rel(from, path)
 			files = append(files, file{name, text})
 		}
 	}
-	return files
+	return files, nil
 }
 
-func write(t testing.TB, dir string, files []file) {
-	t.Helper()
+func write(dir string, files []file) error {
 	for _, f := range files {
 		path := filepath.Join(dir, f.name)
-		err := os.MkdirAll(filepath.Dir(path), 0o755)
-		if err == nil {
-			err = os.WriteFile(path, f.text, 0o644)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
 		}
-		if err != nil {
-			t.Fatal(err)
+		if err := os.WriteFile(path, f.text, 0o644); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/servers/installer"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/tools"
 )
 
 // Bouncer is a PgBouncer before a server, on a port of its own.
@@ -42,14 +42,7 @@ type Bouncer struct {
 // settings are written name=value, over those below. The test's end ends it.
 func New(t testing.TB, db string, settings ...string) *Bouncer {
 	t.Helper()
-	program, err := installer.Debian(t.Context(), func() string {
-		for _, name := range []string{"pgbouncer", "/usr/sbin/pgbouncer", "/opt/homebrew/bin/pgbouncer"} {
-			if path, err := exec.LookPath(name); err == nil {
-				return path
-			}
-		}
-		return ""
-	}, "pgbouncer")
+	program, err := tools.PgBouncer(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,15 @@ func Released(t testing.TB, commit string) string {
 	if path := os.Getenv(EnvPrevious); path != "" && commit == LatestRelease {
 		return path
 	}
-	return filepath.Join(fromHistory(t, "released-", commit, buildScript), "postrider")
+	path, err := BuildRelease(t.Context(), commit)
+	requireRelease(t, commit, err)
+	return path
+}
+
+// BuildRelease is Released for programs that are no tests.
+func BuildRelease(ctx context.Context, commit string) (path string, err error) {
+	dir, err := fromHistory(ctx, "released-", commit, buildScript)
+	return filepath.Join(dir, "postrider"), err
 }
 
 // extractScript writes the files of the commit $1 into the folder $2.
@@ -42,23 +50,27 @@ const extractScript = `set -o pipefail; mkdir -p "$2" &&
 // ReleasedSource returns the path of a release's files. It skips the test as Released does.
 func ReleasedSource(t testing.TB, commit string) string {
 	t.Helper()
-	return fromHistory(t, "released-source-", commit, extractScript)
+	dir, err := fromHistory(t.Context(), "released-source-", commit, extractScript)
+	requireRelease(t, commit, err)
+	return dir
 }
 
 // fromHistory returns a folder of the cache, which a script has filled from a commit.
-func fromHistory(t testing.TB, prefix, commit, script string) string {
-	t.Helper()
-	dir, err := installer.Cached(t.Context(), prefix+commit, func(ctx context.Context, dir string) error {
+func fromHistory(ctx context.Context, prefix, commit, script string) (string, error) {
+	return installer.Cached(ctx, prefix+commit, func(ctx context.Context, dir string) error {
 		if err := installer.Run(ctx, "", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
 			return fmt.Errorf("%w (%q)", errNoHistory, err)
 		}
 		return installer.Run(ctx, "", "bash", "-c", script, "build", commit, dir)
 	})
+}
+
+func requireRelease(t testing.TB, commit string, err error) {
+	t.Helper()
 	if errors.Is(err, errNoHistory) {
 		t.Skipf("cannot build the release %s, because %v", commit, err)
 	}
 	if err != nil {
 		t.Fatalf("build the release %s: %v", commit, err)
 	}
-	return dir
 }

@@ -18,7 +18,7 @@ var django6Requirements []byte
 // django-tasks. Without Python it skips the test.
 func Django6(t testing.TB) string {
 	t.Helper()
-	wheel, libraries := Wheel(t), install(t, "django6-libraries", django6Requirements)
+	wheel, libraries := Wheel(t), installed(t, installDjango6)
 	name := installer.CacheName("python-package-django6", []byte(wheel), []byte(libraries))
 	dir, err := installer.Cached(t.Context(), name, func(ctx context.Context, dir string) error {
 		if err := pypi.Empty(ctx, dir); err != nil {
@@ -30,4 +30,8 @@ func Django6(t testing.TB) string {
 		t.Fatal(err)
 	}
 	return filepath.Join(dir, "bin", "python")
+}
+
+func installDjango6(ctx context.Context) (python string, err error) {
+	return pypi.Install(ctx, "django6-libraries", django6Requirements)
 }

@@ -64,14 +64,25 @@ with open(sysconfig.get_path("purelib", vars={"base": sys.argv[1]}) + "/librarie
 	return installer.Run(ctx, "", libraries, "-c", write, dir)
 }
 
-func libraries(t testing.TB) (python string) {
-	t.Helper()
-	return install(t, "python-libraries", requirements)
+// InstallLibraries installs the libraries that Python and Django6 would install when they are first called.
+func InstallLibraries(ctx context.Context) error {
+	_, err := installLibraries(ctx)
+	_, errDjango6 := installDjango6(ctx)
+	return errors.Join(err, errDjango6)
 }
 
-func install(t testing.TB, name string, requirements []byte) (python string) {
+func installLibraries(ctx context.Context) (python string, err error) {
+	return pypi.Install(ctx, "python-libraries", requirements)
+}
+
+func libraries(t testing.TB) (python string) {
 	t.Helper()
-	python, err := pypi.Install(t.Context(), name, requirements)
+	return installed(t, installLibraries)
+}
+
+func installed(t testing.TB, install func(context.Context) (string, error)) (python string) {
+	t.Helper()
+	python, err := install(t.Context())
 	if errors.Is(err, pypi.ErrNoPython) {
 		t.Skip(err)
 	} else if err != nil {

@@ -37,6 +37,12 @@ type programs struct {
 	path    string // PATH for the server
 }
 
+// Install installs a version if it is missing. Start does that too.
+func Install(ctx context.Context, version Version) error {
+	_, err := find(ctx, version)
+	return err
+}
+
 // find returns the programs of a version, and installs them if necessary. Without a version it
 // returns the latest that the machine can have.
 func find(ctx context.Context, version Version) (programs, error) {

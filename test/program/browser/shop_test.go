@@ -28,6 +28,7 @@ import (
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/examples/orders/search"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/tools"
 )
 
 // patience bounds every wait for something that must happen. It promises no
@@ -38,7 +39,7 @@ const patience = 2 * time.Minute
 var (
 	dir       string
 	allocator = sync.OnceValues(func() (context.Context, error) {
-		path, err := findChromium(context.Background())
+		path, err := tools.Chromium(context.Background())
 		if err != nil {
 			return nil, err
 		}

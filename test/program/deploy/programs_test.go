@@ -3,31 +3,21 @@ package deploy
 import (
 	"errors"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
-	"github.com/postrider/postrider/internal/servers/installer"
+	"github.com/postrider/postrider/test/internal/tools"
 )
-
-// packages are the packages of conda-forge, by their program.
-var packages = map[string]string{
-	"helm": "kubernetes-helm=3.19.0", "goreleaser": "goreleaser=2.11.2", "prometheus": "prometheus=2.34.0",
-	"kube-apiserver": "kubernetes-server=1.34.3", "kubectl": "kubernetes-client=1.34.3", "etcd": "etcd=3.4.16",
-}
 
 // program returns the path of a program from conda-forge. Without micromamba it takes the one on the
 // PATH, or skips the test.
 func program(t *testing.T, name string) string {
 	t.Helper()
-	dir, err := installer.CondaForge(t.Context(), packages[name])
+	path, err := tools.FromCondaForge(t.Context(), name)
 	if errors.Is(err, exec.ErrNotFound) {
-		if path, missing := exec.LookPath(name); missing == nil {
-			return path
-		}
 		t.Skip(err)
 	}
 	must(t, err)
-	return filepath.Join(dir, "bin", name)
+	return path
 }
 
 func must(t *testing.T, err error) {

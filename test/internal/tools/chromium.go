@@ -1,4 +1,4 @@
-package browser
+package tools
 
 import (
 	"context"
@@ -16,10 +16,10 @@ const chromiumVariable = "POSTRIDER_TEST_CHROMIUM"
 // child would outlive tests that are killed.
 const debianShell = "/usr/lib/chromium/chromium-headless-shell"
 
-// findChromium returns the path of a Chromium or Chrome. It prefers the headless shell. That draws
+// Chromium returns the path of a Chromium or Chrome. It prefers the headless shell. That draws
 // no windows around the pages, so the tests need a fifth less time. On Debian, as root, the
 // shell is installed where it is missing.
-func findChromium(ctx context.Context) (string, error) {
+func Chromium(ctx context.Context) (string, error) {
 	if path := os.Getenv(chromiumVariable); path != "" {
 		return exec.LookPath(path)
 	}
@@ -33,14 +33,4 @@ func findChromium(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("no browser: %w, or name a Chromium or Chrome in %s", err, chromiumVariable)
 	}
 	return path, nil
-}
-
-// firstProgram returns the path of the first of the programs that is installed, or nothing.
-func firstProgram(names ...string) string {
-	for _, name := range names {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	return ""
 }
