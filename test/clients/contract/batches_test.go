@@ -11,7 +11,7 @@ import (
 )
 
 func TestBatches(t *testing.T) {
-	each(t, inBatches, func(t *testing.T, v variant) {
+	eachAndUnsampled(t, inBatches, func(t *testing.T, v variant) {
 		db := v.postgres(t)
 		w := testMessages(db, v,
 			handler{Name: "hung", Concurrency: 4, TimeoutMS: 1000, MaxAttempts: 2},
@@ -83,7 +83,7 @@ func TestMessageThatKillsItsBatchFailsAlone(t *testing.T) {
 func TestFrozenTransactionDelaysOnlyItsKeys(t *testing.T) {
 	each(t, withTransaction, func(t *testing.T, v variant) {
 		t.Run("killed", func(t *testing.T) { testFrozenTransaction(t, v, (*worker).kill) })
-		if testsize.Full() {
+		if testsize.Wide() {
 			t.Run("thawed", func(t *testing.T) { testFrozenTransaction(t, v, (*worker).thaw) })
 		}
 	})

@@ -42,8 +42,8 @@ func (s scope) onSQLite() scope {
 	return s.onMySQL().except("only Go and Django have workers on SQLite", node, threads, asyncio)
 }
 
-// onEachDatabase runs a scenario for every variant, on PostgreSQL and MySQL. Below full size it runs the two samples,
-// and the extra variants on PostgreSQL.
+// onEachDatabase runs a scenario for every variant, on PostgreSQL and MySQL. Outside the whole matrix it runs the two
+// samples, and the extra variants on PostgreSQL.
 func onEachDatabase(t *testing.T, scenario func(*testing.T, variant, *database), extra ...variant) {
 	p := placement{postgres: slices.Concat(chooseOnPostgres(t), extra), mysql: everyVariant.onMySQL().variants()}
 	if runsSample() {
@@ -52,11 +52,11 @@ func onEachDatabase(t *testing.T, scenario func(*testing.T, variant, *database),
 	p.run(t, scenario)
 }
 
-// eachAlsoOnMySQLAndSQLite is like each, and adds these databases. Below full size each of them gets one variant.
+// eachAlsoOnMySQLAndSQLite is like each, and adds these databases. In a sample, each of them gets one variant.
 func eachAlsoOnMySQLAndSQLite(t *testing.T, s scope, scenario func(*testing.T, variant, *database)) {
-	p := placement{postgres: choose(t, s), mysql: s.onMySQL().variants(), sqlite: s.onSQLite().variants()}
+	p := placement{postgres: choose(t, s, sample), mysql: s.onMySQL().variants(), sqlite: s.onSQLite().variants()}
 	if runsSample() {
-		p.mysql, p.sqlite = sample(p.mysql, t.Name())[:1], sample(p.sqlite, t.Name())[:1]
+		p.mysql, p.sqlite = shuffled(p.mysql, t.Name())[:1], shuffled(p.sqlite, t.Name())[:1]
 	}
 	p.run(t, scenario)
 }

@@ -51,7 +51,7 @@ func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
 }
 
 func TestHandlersOutlastKillsOnMariaDB(t *testing.T) {
-	each(t, everyVariant.except("test/faults/kills does this", golang), func(t *testing.T, v variant) {
+	inEachLanguage(t, everyVariant.except("test/faults/kills does this", golang), func(t *testing.T, v variant) {
 		server := mysqltest.Server(t, mysqltest.MariaDB)
 		db := v.mysql(t, server.Database(t))
 		newEndurance(db, v, description{}, 2).run(time.Duration(testsize.Pick(0, 2))*time.Minute, func() {

@@ -25,7 +25,7 @@ func TestMessagesOfAnInterruptedBatchGoAlone(t *testing.T) {
 		w.part(db, "after a stop", func(t *testing.T, db *database, w *worker) {
 			testInterruptedBatch(t, db, w, "stopped", (*worker).terminate)
 		})
-		if !testsize.Full() { // no package takes part in a crash, and the relay's tests cover it
+		if !testsize.Wide() { // no package takes part in a crash, and the relay's tests cover it
 			return
 		}
 		w.part(db, "after a crash", func(t *testing.T, db *database, w *worker) {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestEachCallStartsAsARequestWould(t *testing.T) {
-	chosen := choose(t, everyVariant)
+	chosen := choose(t, everyVariant, sample)
 	// Python has another form of the call for a single untyped handler, so these are in every sample.
 	for _, v := range []variant{{threads, untyped}, {django, untyped}} {
 		if runsSample() && !slices.Contains(chosen, v) {

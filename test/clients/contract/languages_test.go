@@ -28,6 +28,14 @@ const (
 
 var everyLanguage = []language{golang, node, threads, asyncio, django}
 
+// runtime is what runs the language's worker.
+func (l language) runtime() string {
+	if l == golang || l == node {
+		return string(l)
+	}
+	return "python"
+}
+
 // thisCheckout stands where the commit of a release could.
 const thisCheckout = ""
 

@@ -21,8 +21,8 @@
 // To leave a variant out, a scenario's scope must give a reason. A worker is set up by a description,
 // and each message lists the steps that its handler takes.
 //
-// Below full size, a scenario runs a sample with each of its languages and kinds. But if -run has a
-// slash, it selects from all variants. Use -patience to give up early on what fails:
+// Outside the whole matrix, a scenario runs for two variants. But if -run has a slash, it selects
+// from all of them. Use -patience to give up early on what fails:
 //
 //	go test ./test/clients/contract -run '/node' -patience 20s
 //	go test ./test/clients/contract -run 'Timeout//batch'
@@ -58,7 +58,14 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(buildDir)
-	return programs.Main(m, programs.Postrider)
+	if code := programs.Main(m, programs.Postrider); code != 0 {
+		return code
+	}
+	if err := checkSamples(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return 0
 }
 
 // scale multiplies the number of messages in the scenarios for batches.

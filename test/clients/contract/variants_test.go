@@ -4,7 +4,6 @@ package contract
 
 import (
 	"cmp"
-	"flag"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
-	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -74,6 +72,7 @@ func (v variant) start(db *database, d description) *worker {
 			db.otherKinds = append(db.otherKinds, h.Name)
 		}
 	}
+	recordStart(v, db, d)
 	return startWorker(db, v.lang, d)
 }
 
@@ -129,72 +128,6 @@ func (s scope) variants() (all []variant) {
 		}
 	}
 	return all
-}
-
-// each runs a scenario for the variants of a scope. Below full size it runs a sample of them.
-func each(t *testing.T, s scope, scenario func(*testing.T, variant)) {
-	runVariants(t, choose(t, s), scenario)
-}
-
-// eachAndUnsampled is like each, but adds the variants that are in no scenario's sample.
-func eachAndUnsampled(t *testing.T, s scope, scenario func(*testing.T, variant)) {
-	chosen := choose(t, s)
-	for _, v := range s.variants() {
-		if !sampled[v] {
-			chosen = append(chosen, v)
-		}
-	}
-	runVariants(t, chosen, scenario)
-}
-
-// sampled has the variants that any scenario has chosen. It is complete when t.Parallel returns.
-var sampled = map[variant]bool{}
-
-// choose returns the variants to run, once all scenarios have chosen theirs.
-func choose(t *testing.T, s scope) []variant {
-	testsize.Slow(t)
-	for _, e := range s.exceptions {
-		t.Logf("not for %v: %s", e.leftOut, e.reason)
-	}
-	chosen := s.variants()
-	if runsSample() {
-		chosen = sample(chosen, t.Name())
-	}
-	for _, v := range chosen {
-		sampled[v] = true
-	}
-	t.Parallel()
-	return chosen
-}
-
-func runsSample() bool {
-	selectsSubtests := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
-	return !testsize.Full() && !selectsSubtests
-}
-
-// sample returns a few of the variants, which have all their languages and kinds. A scenario always
-// gets the same ones.
-func sample(variants []variant, scenario string) (chosen []variant) {
-	variants = slices.Clone(variants)
-	testsize.Rand(0, scenario).Shuffle(len(variants), func(i, j int) {
-		variants[i], variants[j] = variants[j], variants[i]
-	})
-	// Tasks leave no choice of language, so they come first.
-	if i := slices.IndexFunc(variants, task.selects); i >= 0 {
-		chosen = append(chosen, variants[i])
-	}
-	isNew := func(s selector) bool { return !slices.ContainsFunc(chosen, s.selects) }
-	for _, v := range variants {
-		if isNew(v.lang) && isNew(v.kind) {
-			chosen = append(chosen, v)
-		}
-	}
-	for _, v := range variants {
-		if isNew(v.lang) || isNew(v.kind) {
-			chosen = append(chosen, v)
-		}
-	}
-	return chosen
 }
 
 func runVariants(t *testing.T, variants []variant, scenario func(*testing.T, variant)) {
