@@ -39,6 +39,8 @@ func callTests[Tx any]() []storeTest[Tx] {
 	add("retried messages wait for one whose discard is being settled", (*callFixture[Tx]).testRetryDuringSettleOfDiscard)
 	add("a revoked lease can be released", (*callFixture[Tx]).testCloseOfRevokedLease)
 	add("a revoked lease hands results back", (*callFixture[Tx]).testHandBackOfResults)
+	add("a failure that is handed back holds its key", func(f *callFixture[Tx]) { f.testHandBackOfFailure(true) })
+	add("a failure that is handed back opens its key", func(f *callFixture[Tx]) { f.testHandBackOfFailure(false) })
 	add("a hand-back keeps a discard", (*callFixture[Tx]).testHandBackOfDiscardedFailure)
 	add("a hand-back keeps a key erased", (*callFixture[Tx]).testHandBackOfErasedCall)
 	add("a hand-back passes no late commit", (*callFixture[Tx]).testHandBackBesideLateCommit)

@@ -44,6 +44,36 @@ func (f *callFixture[Tx]) testHandBackOfResults() {
 	f.standing(outbox.StateSent)
 }
 
+// m1 comes from the message table, and "again" is parked already. The next holder has Hold in both cases, because a
+// lease without it would open the keys itself.
+func (f *callFixture[Tx]) testHandBackOfFailure(holds bool) {
+	f.close(f.lease)
+	f.enqueue(message("j", "again"))
+	f.lease = f.acquire(hold(holds))
+	got := f.expect(f.lease, "m1", "m2", "again")
+	f.first, f.m1 = f.lease, got[0]
+	f.settle(f.lease, retryNow(got[2]))
+	again := f.expect(f.lease, "again")[0]
+	f.revoke()
+	f.handBack(failed(f.m1), failed(again))
+
+	holder := f.holder(hold(true))
+	if s := f.standing(outbox.StateFailed); s.Holds != holds || s.Attempts != 1 || s.Error != failed(f.m1).Error {
+		f.tb.Errorf("m1 is %+v", s)
+	}
+	if !holds {
+		f.closedKeys(holder, nil)
+		f.settles(holder, "m2", outbox.StatePending)
+		return
+	}
+	f.closedKeys(holder, map[string]int{"k": 1, "j": 1})
+	f.settle(holder, blocked(f.expect(holder, "m2")...)...)
+	f.quiet(holder)
+	f.applies(admin.Retry, true)
+	f.settle(holder, sent(f.expect(holder, "m1")...)...)
+	f.expect(holder, "m2")
+}
+
 func (f *callFixture[Tx]) testHandBackOfDiscardedFailure() {
 	f.applies(admin.Discard, true)
 	f.handBack(retrying(f.m1, time.Millisecond))

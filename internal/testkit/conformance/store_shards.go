@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -70,6 +72,80 @@ func shardTests[Tx any]() []storeTest[Tx] {
 			r.held(r.second(), shard(0), owner("two"))
 			r.held(r.h.Store, shard(1), owner("one"))
 		}},
+		{name: "their parked messages are apart", shards: 2, run: (*storeRig[Tx]).testParkedInTwoShards},
+		{name: "their left calls are apart", shards: 2, run: (*storeRig[Tx]).testCallsInTwoShards},
+	}
+}
+
+// twin is one of two shards whose messages have the same numbers.
+type twin struct {
+	key            string
+	lease          storage.Lease
+	head, follower storage.Delivery
+}
+
+// twins enqueues two messages of one key in each of two shards, and receives them under leases with Hold. They are
+// called "head 0" and "follower 0" in shard 0, and likewise in shard 1.
+func (r *storeRig[Tx]) twins() (both [2]twin) {
+	r.tb.Helper()
+	for s := range both {
+		key := "k"
+		for stored.Shard(key, len(both)) != s {
+			key += "k"
+		}
+		want := []string{fmt.Sprint("head ", s), fmt.Sprint("follower ", s)}
+		r.enqueue(messages(key, want...)...)
+		lease := r.acquire(shard(s), hold(true))
+		got := r.expect(lease, want...)
+		both[s] = twin{key, lease, got[0], got[1]}
+	}
+	return both
+}
+
+// Whatever happens in shard 1, the failed message of shard 0 must keep its key closed.
+func (r *storeRig[Tx]) testParkedInTwoShards() {
+	both := r.twins()
+	for _, s := range both {
+		r.settle(s.lease, failed(s.head), blocked(s.follower)[0])
+	}
+	r.operate(admin.Operation{Action: admin.Retry, Route: "route", Shard: 1, Seqs: []int64{both[1].head.Seq}})
+	r.settle(both[1].lease, failed(r.expect(both[1].lease, "head 1")[0]))
+	r.closedKeys(r.acquire(shard(1), hold(true)), map[string]int{both[1].key: 2})
+
+	releasing := r.acquire(shard(1), hold(false)) // as in a rolling deploy that changes on_failure
+	r.settle(releasing, sent(r.expect(releasing, "follower 1")...)...)
+	r.closedKeys(r.acquire(shard(1)), nil)
+
+	holding := r.acquire(shard(0), hold(true))
+	r.closedKeys(holding, map[string]int{both[0].key: 2})
+	r.quiet(holding)
+}
+
+// Both calls have the same marker, and fail. Each failure follows the rule of its own shard's holder.
+func (r *storeRig[Tx]) testCallsInTwoShards() {
+	both, marker := r.twins(), stored.CallMarker("one", "1", 0)
+	for _, s := range both {
+		leased := storage.Outcome{Delivery: s.head, State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}
+		r.ok("hand back", s.lease.HandBack(r.ctx, []storage.Outcome{leased, blocked(s.follower)[0]}))
+		r.close(s.lease)
+	}
+	holding, releasing := r.acquire(shard(0), owner("two"), hold(true)), r.acquire(shard(1), owner("two"), hold(false))
+	for _, s := range slices.Backward(both[:]) {
+		held, err := s.lease.RenewCalls(r.ctx, marker, []int64{s.head.Seq})
+		r.ok("renew the call", err)
+		if !slices.Equal(held, []int64{s.head.Seq}) {
+			r.tb.Fatalf("the call of %s holds the numbers %v", s.head.Message.Type, held)
+		}
+		r.ok("end the call", s.lease.EndCalls(r.ctx, marker, []storage.Outcome{failed(s.head)}))
+	}
+	r.settle(releasing, as(outbox.StateFailed, r.expect(releasing, "head 1")...)...)
+	r.settle(releasing, sent(r.expect(releasing, "follower 1")...)...)
+	r.quiet(holding)
+	for name, holds := range map[string]bool{"head 0": true, "head 1": false} {
+		items := r.list(admin.Filter{Type: name}, 10)
+		if len(items) != 1 || items[0].State != outbox.StateFailed || items[0].Holds != holds {
+			r.tb.Errorf("%s is %+v, want it failed; holding its key: %t", name, items, holds)
+		}
 	}
 }
 
