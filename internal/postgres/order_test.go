@@ -14,6 +14,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
+	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -25,11 +26,23 @@ func message(key, payload string) string {
 	return fmt.Sprintf(`SELECT postrider.enqueue('t', '%s', '%s');`, payload, key)
 }
 
-// wantOrder compares the payloads of the only shard, in the order of their numbers.
-func wantOrder(t *testing.T, db postgres.DB, want string) {
+// keyIn returns a key that belongs to this one of two shards.
+func keyIn(shard int) string {
+	key := "k"
+	for stored.Shard(key, 2) != shard {
+		key += "k"
+	}
+	return key
+}
+
+// wantOrder compares the payloads of each shard, in the order of their numbers.
+func wantOrder(t *testing.T, db postgres.DB, shards ...string) {
 	t.Helper()
-	if got := textOf(t, db, `SELECT string_agg(convert_from(payload, 'UTF8'), ' ' ORDER BY seq) FROM postrider.log_0`); got != want {
-		t.Errorf("the messages are %q, want %q", got, want)
+	const payloadsSQL = `SELECT coalesce(string_agg(convert_from(payload, 'UTF8'), ' ' ORDER BY seq), '') FROM postrider.log_%d`
+	for shard, want := range shards {
+		if got := textOf(t, db, fmt.Sprintf(payloadsSQL, shard)); got != want {
+			t.Errorf("the messages of shard %d are %q, want %q", shard, got, want)
+		}
 	}
 }
 
@@ -83,6 +96,33 @@ func TestMessagesFollowTheirCommits(t *testing.T) {
 			pool := migrated(t, postgres.Options{Shards: 1})
 			overtake(t, pool, c.before, c.after)
 			wantOrder(t, pool, c.want)
+		})
+	}
+}
+
+// Each shard has its own numbers, so what the trigger has found in one says nothing about the other.
+func TestMessagesFollowTheirCommitsInEachShard(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, postgres.Options{Shards: 2})
+	in := func(shard int, payload string) string { return message(keyIn(shard), payload) }
+	mine, others := in(0, "mine")+in(1, "mine"), in(0, "other")+in(1, "other")
+	for name, c := range map[string]struct{ mine, others, first, second string }{
+		"equal numbers":            {mine, others, "other mine", "other mine"},
+		"the second comes first":   {in(1, "mine") + in(0, "mine"), others, "other mine", "other mine"},
+		"in turns":                 {in(0, "a") + in(1, "b") + in(0, "c") + in(1, "d"), others, "other a c", "other b d"},
+		"only the first moves":     {mine, in(0, "other"), "other mine", "mine"},
+		"only the second moves":    {mine, in(1, "other"), "mine", "other mine"},
+		"the first is empty":       {in(1, "mine"), in(1, "other"), "", "other mine"},
+		"higher numbers in first":  {`SELECT setval('postrider.log_0_seq', 100);` + mine, others, "other mine", "other mine"},
+		"higher numbers in second": {`SELECT setval('postrider.log_1_seq', 100);` + mine, others, "other mine", "other mine"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			exec(t, pool, `TRUNCATE postrider.log_0, postrider.log_1 RESTART IDENTITY`)
+			tx := beginForTest(t, pool)
+			exec(t, tx, c.mine)
+			exec(t, pool, c.others)
+			wantError(t, tx.Commit(t.Context()), "")
+			wantOrder(t, pool, c.first, c.second)
 		})
 	}
 }
@@ -145,17 +185,25 @@ func TestOneTruncateEmptiesACapturedTableAndTheMessages(t *testing.T) {
 func TestTheWorkAtCommitIsLinear(t *testing.T) {
 	t.Parallel()
 	const messages = 2000
-	for name, key := range map[string]string{"all move": `'k'`, "none moves": `i::text`, "some have no key": `repeat('k', i % 2)`} {
-		pool := migrated(t, postgres.Options{Shards: 1})
+	for name, c := range map[string]struct {
+		shards int
+		key    string
+	}{
+		"all move":            {1, `'k'`},
+		"none moves":          {1, `i::text`},
+		"some have no key":    {1, `repeat('k', i % 2)`},
+		"two shards in turns": {2, fmt.Sprintf(`(ARRAY['%s', '%s'])[i %% 2 + 1]`, keyIn(0), keyIn(1))},
+	} {
+		pool := migrated(t, postgres.Options{Shards: c.shards})
 		tx := beginForTest(t, pool)
-		exec(t, tx, fmt.Sprintf(`SELECT postrider.enqueue('t', i::text::bytea, %s) FROM generate_series(1, %d) AS i`, key, messages))
+		exec(t, tx, fmt.Sprintf(`SELECT postrider.enqueue('t', i::text::bytea, %s) FROM generate_series(1, %d) AS i`, c.key, messages))
 		exec(t, pool, message("k", "0"))
 		exec(t, tx, `SET CONSTRAINTS ALL IMMEDIATE`)
 		t.Log(name)
-		expectText(t, tx, "true", fmt.Sprintf(`SELECT (pg_stat_get_xact_tuples_returned('postrider.log_0'::regclass)
-			+ pg_stat_get_xact_tuples_returned('postrider.log_0_pkey'::regclass) < 4 * %d)::text`, messages))
-		expectText(t, tx, "true", `SELECT (array_agg(n ORDER BY seq) = array_agg(n ORDER BY n))::text
-			FROM (SELECT seq, convert_from(payload, 'UTF8')::int AS n FROM postrider.log_0 WHERE key = 'k') AS l`)
+		expectText(t, tx, "true", fmt.Sprintf(`SELECT (sum(pg_stat_get_xact_tuples_returned(oid)) < 4 * %d)::text
+			FROM pg_class WHERE relname ~ '^log_\d(_pkey)?$'`, messages))
+		expectText(t, tx, "true", fmt.Sprintf(`SELECT (array_agg(n ORDER BY seq) = array_agg(n ORDER BY n))::text
+			FROM (SELECT seq, convert_from(payload, 'UTF8')::int AS n FROM postrider.log_%d WHERE key = 'k') AS l`, stored.Shard("k", c.shards)))
 	}
 }
 
@@ -238,6 +286,24 @@ func TestATriggerThatCannotMoveFailsNoCommit(t *testing.T) {
 			overtake(t, pool, message("k", "c"), "")
 			wantOrder(t, pool, "a b other other c")
 		})
+	}
+}
+
+func TestTheAdviceForATriggerRepairsItsOwnShard(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, postgres.Options{Shards: 2})
+	for _, c := range []struct{ damage, title string }{
+		{`ALTER TABLE postrider.log_1 DISABLE TRIGGER commit_order`, "is disabled"},
+		{`CREATE PUBLICATION everything FOR ALL TABLES; ALTER TABLE postrider.log_1 REPLICA IDENTITY NOTHING`, "cannot move"},
+	} {
+		exec(t, pool, `TRUNCATE postrider.log_1;`+c.damage)
+		exec(t, pool, wantFinding(t, pool, c.title))
+		wantFinding(t, pool, "")
+		tx := beginForTest(t, pool)
+		exec(t, tx, message(keyIn(1), "mine"))
+		exec(t, pool, message(keyIn(1), "other"))
+		wantError(t, tx.Commit(t.Context()), "")
+		wantOrder(t, pool, "", "other mine")
 	}
 }
 
