@@ -2,11 +2,13 @@ package relay_test
 
 import (
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/relay"
@@ -102,6 +104,43 @@ func TestBothNamesOfARouteWorkTogether(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), "postrider route remove old") {
 			t.Errorf("a relay with both names: %v", err)
+		}
+	})
+}
+
+// The store keeps the pause under the route's first name.
+func TestARenamedRouteIsPausedAndResumed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, broker := memstore.New(memstore.Options{Shards: 1}), membroker.New()
+		operator := admin.New(memstore.NewAdmin(store))
+		route := relay.Route{Name: "old", Topics: []string{"**"}, Publisher: &membroker.Publisher{Broker: broker}}
+		if _, _, err := runOnce(t, store, route); err != nil {
+			t.Fatal(err)
+		}
+		route.Name, route.Continue = "new", "old"
+		r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+		defer stop()
+		time.Sleep(time.Second)
+
+		if _, err := operator.Pause(t.Context(), "new", "", ""); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		numbers(t, store, 3, "k")
+		time.Sleep(time.Minute)
+		if s, n := r.Stats().Routes[0], len(broker.Messages("orders")); !s.Paused || s.ShardsHeld > 0 || n > 0 {
+			t.Errorf("paused: %t, with %d shards; %d messages arrived", s.Paused, s.ShardsHeld, n)
+		}
+		if got, _, err := runOnce(t, store, route); err != nil || got.Sent > 0 || !slices.Equal(got.Paused, []string{"new"}) {
+			t.Errorf("a single run returns %+v, %v", got, err)
+		}
+
+		if _, err := operator.Resume(t.Context(), "new", "", ""); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		if s, got := r.Stats().Routes[0], payloads(broker.Messages("orders")); s.Paused || !slices.Equal(got, []string{"1", "2", "3"}) {
+			t.Errorf("after the resume, paused: %t; arrived %q", s.Paused, got)
 		}
 	})
 }

@@ -87,6 +87,42 @@ func TestNeitherFewerAttemptsNorAnErrorsWordsGiveAMessageUp(t *testing.T) {
 	}
 }
 
+func TestTheLastAttemptIsGivenUpOnlyIfItIsSpent(t *testing.T) {
+	for name, c := range map[string]struct {
+		result  error
+		givenUp []string
+	}{
+		"an error":  {outbox.Retryable(errors.New("refused")), []string{"refused"}},
+		"a snooze":  {outbox.Snooze(time.Minute, nil), nil},
+		"an outage": {outbox.Unavailable(errors.New("down")), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := memstore.New(memstore.Options{Shards: 1})
+				enqueue(t, store, message("k", 1))
+				route := relay.Route{Retry: relay.RetryPolicy{MaxAttempts: 1}}
+				first, next := &eventHandler{handle: c.result}, &eventHandler{}
+				first.serve(t, store, route, 90*time.Second)
+				next.serve(t, store, route, 2*time.Minute)
+
+				isSpent, wantNext := c.givenUp != nil, []int{1}
+				if isSpent {
+					wantNext = nil
+				}
+				if calls := len(first.handled); calls == 0 || (calls == 1) != isSpent || !slices.Equal(first.givenUp, c.givenUp) {
+					t.Errorf("the first relay makes %d calls and gives up %q, want %q", calls, first.givenUp, c.givenUp)
+				}
+				if !slices.Equal(next.handled, wantNext) || len(next.givenUp) > 0 {
+					t.Errorf("the next relay handles %v and gives up %q, want %v and nothing", next.handled, next.givenUp, wantNext)
+				}
+				if parked := store.Parked("charge"); len(parked) > 0 {
+					t.Errorf("parked: %+v", parked)
+				}
+			})
+		})
+	}
+}
+
 func TestGivingUpLeavesTheRateToTheHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(memstore.Options{Shards: 1})
