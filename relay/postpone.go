@@ -56,16 +56,30 @@ func (w *worker) stopAwaiting(key string) {
 
 // reviewPostponed follows each settle. Requires route.mu.
 func (w *worker) reviewPostponed(now time.Time) {
+	hasEnded := false
 	for key, ended := range w.order.awaiting {
 		switch {
 		case w.r.left.lines[lineOfKey{key: key}] > 0:
 		case ended.IsZero():
-			w.order.awaiting[key] = now
+			w.order.awaiting[key], hasEnded = now, true
 		case now.Sub(ended) >= w.r.relay.shortCall():
 			delete(w.order.awaiting, key)
 		}
 	}
+	if hasEnded {
+		time.AfterFunc(w.r.relay.shortCall(), w.settleIfAwaiting)
+	}
 	w.offerPostponed()
+}
+
+// settleIfAwaiting causes a review if a key still awaits a call. If its messages fill the memory, the worker cannot read
+// the call's row, and nothing else is settled before the next renewal.
+func (w *worker) settleIfAwaiting() {
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	if len(w.order.awaiting) > 0 {
+		signal(w.settler.renewNow)
+	}
 }
 
 // followsRetried reports whether an earlier retried message of the key leads the other line. Of two messages that an

@@ -51,6 +51,13 @@ var deployPlans = []directed{
 			rollOut("To"),
 		},
 	}},
+	// The resume leaves the first call behind. Its follower then takes the room that reading the call's result needs.
+	{name: "follower-of-a-left-call-fills-the-memory", on: onMemory, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 1}, Routes: oneRoute(relay.Route{}, webhook, receiver{}), Steps: []step{
+			{1300 * time.Millisecond, load{Name: "slow", Topics: onlyA, Count: 3, Takes: 16400 * time.Millisecond}},
+			{2400 * time.Millisecond, pause{For: 2800 * time.Millisecond}},
+		},
+	}},
 	{name: "discard-meets-a-release", on: onMemory, plan: plan{
 		Routes: oneRoute(relay.Route{Concurrency: 1}, handler, receiver{Latency: time.Second}), Steps: []step{
 			{Do: burst("m", 20, 20)},
