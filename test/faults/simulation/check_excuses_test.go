@@ -73,7 +73,7 @@ func (t *timeline) faultTimes() (all []span) {
 	return t.untilCallsEnd(all)
 }
 
-// trialTimes covers each call that a relay has recorded as a crash trial.
+// trialTimes covers each call that a relay has recorded as a crash trial, with a give-up function that runs in it.
 //
 // Guarantee 5: "the messages that may have been in flight are sent one at a time".
 func (t *timeline) trialTimes() cover {
@@ -82,12 +82,37 @@ func (t *timeline) trialTimes() cover {
 		d := &m.on[t.route]
 		for _, charged := range d.charges {
 			next := slices.IndexFunc(d.attempts, func(a *attempt) bool { return a.from >= charged.at })
-			if charged.forTrial && next >= 0 {
-				all = append(all, span{charged.at, d.attempts[next].to})
+			if !charged.forTrial || next < 0 {
+				continue
 			}
+			last := d.attempts[next]
+			if next+1 < len(d.attempts) && d.attempts[next+1].continues == last {
+				last = d.attempts[next+1]
+			}
+			all = append(all, span{charged.at, last.to})
 		}
 	}
 	return union(all)
+}
+
+// unreadTimes returns the parts of the trials in which a message that needs none is still unread, because those that wait
+// for theirs may fill a small memory.
+//
+// Guarantee 5: "A memory that holds only a few messages per shard can be filled".
+// Guarantee 5: "the messages that may have been in flight are sent one at a time".
+func (t *timeline) unreadTimes(w wait, trials cover) (all cover) {
+	if !t.plan.holdsFewPerShard() {
+		return nil
+	}
+	unread := span{w.from, w.call.readAt}
+	for _, trial := range trials.overlapping(unread) {
+		part := trial.within(unread)
+		candidates := slices.DeleteFunc(t.backlogAt(part.from), func(m *message) bool { return !t.mayNeedTrial(m, part.from) })
+		if part.length() > 0 && len(candidates) > t.plan.window() {
+			all = append(all, part)
+		}
+	}
+	return all
 }
 
 // handoverTimes covers each handover, which waits for running calls unless it can leave them behind.

@@ -45,6 +45,8 @@ func (c *checker) waiting(route int, keys map[string][]*message) {
 		unexcused := t.excuses(c.destination(route, w.call.message)).gaps(w.span)
 		if t.mayNeedTrial(w.call.message, w.to) {
 			unexcused = trials.gaps(unexcused...)
+		} else {
+			unexcused = t.unreadTimes(w, trials).gaps(unexcused...)
 		}
 		rest := t.probes(w, t.withheld(w.call.message).gaps(unexcused...))
 		t.idle(w, rest)
@@ -183,7 +185,7 @@ func (t *timeline) atLimit(during span) bool {
 // Guarantee 5: "A memory that holds only a few messages per shard can be filled".
 func (t *timeline) mayBeCrowdedOut(w wait, during span) bool {
 	hasDestinations := t.plan.Routes[t.route].Receiver.Placeholder != ""
-	if hasDestinations && w.call.readAt >= during.to && t.plan.window()/t.plan.Shards <= keySlots {
+	if hasDestinations && w.call.readAt >= during.to && t.plan.holdsFewPerShard() {
 		holdsParked := slices.ContainsFunc(t.calls(t.route), func(a call) bool {
 			return a.by == w.call.by && a.wasParked && a.readAt <= during.from && a.from > during.from
 		})

@@ -30,6 +30,8 @@ func giveUpPlans() []directed {
 	batch[0].BatchSize = 5
 	crashing := givingUpHandler(receiver{}, crashed)
 	crashing[0].GiveUp.Repeats = 1000
+	twoCalls := givingUpHandler(receiver{Latency: 6 * time.Second})
+	twoCalls[0].Settings.Concurrency = 2
 	slow := func(events ...step) plan {
 		p := duringSlowCalls(handler, 2, events...)
 		p.Routes[0].GiveUp = giveUpFunction{Topics: onlyA}
@@ -61,6 +63,13 @@ func giveUpPlans() []directed {
 			{Do: trickle("healthy", 60, 5*time.Minute)},
 		}}},
 		{name: "give-up-after-crashes", on: onMemory, plan: plan{Routes: givingUpHandler(receiver{Crash: 100}), Steps: []step{{Do: burst("m", 4, 2)}}}},
+		{name: "give-up-prolongs-a-crash-trial", on: onMemory, plan: plan{Routes: twoCalls, Steps: []step{
+			{Do: one},
+			{time.Second, load{Name: "next", Topics: onlyA, Count: 2, Keys: 2, OwnKeys: true}},
+			{3 * time.Second, kill{}},
+			{20 * time.Second, kill{}},
+			{25 * time.Second, outage{Load: "m", Answer: permanent, For: time.Minute}},
+		}}},
 		{name: "give-up-function-keeps-crashing", on: onMemory, plan: plan{Routes: crashing, Steps: []step{
 			{Do: expiring},
 			{Do: load{Name: "other", Topics: onlyA, Count: 1, OwnKeys: true, Answers: []answer{permanent}}},

@@ -185,6 +185,14 @@ var directedPlans = []directed{
 		{3 * time.Second, kill{}},
 		{25 * time.Second, kill{}},
 	}}},
+	{name: "crash-trials-fill-a-small-memory", on: onMemory, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 12}, Routes: oneRoute(relay.Route{TenantHeader: "tenant"}, webhook, receiver{Latency: 6 * time.Second}), Steps: []step{
+			{Do: load{Name: "m", Topics: onlyA, Count: 18, PerTransaction: 18, Keys: 18, Tenants: 6, OwnKeys: true}},
+			{3 * time.Second, kill{}},
+			{20 * time.Second, kill{}},
+			{25 * time.Second, load{Name: "late", Topics: onlyA, Count: 1}},
+		},
+	}},
 
 	// These reach what random plans rarely do.
 	{name: "poison-message", long: true, plan: plan{Routes: oneRoute(relay.Route{Retry: relay.RetryPolicy{MaxAttempts: 1}}, batches, receiver{Crash: 30}), Steps: []step{

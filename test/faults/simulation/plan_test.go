@@ -51,6 +51,9 @@ func (p plan) largestPayload() (bytes int) {
 // hasTinyMemory reports whether a few messages fill a route's memory.
 func (p plan) hasTinyMemory() bool { return p.window() < keySlots }
 
+// holdsFewPerShard reports whether a route's memory has only a few places for each shard.
+func (p plan) holdsFewPerShard() bool { return p.window()/p.Shards <= keySlots }
+
 // oneMessageFillsMemory reports whether a route may be unable to read on while a single message waits.
 func (p plan) oneMessageFillsMemory() bool {
 	return p.Limits.InFlightBytes > 0 && 3*p.largestPayload() > int(p.Limits.InFlightBytes)/len(p.Routes)
