@@ -132,7 +132,7 @@ spec:
               app.kubernetes.io/component: relay
       initContainers:
         - name: migration
-          image: "registry.example/postrider:v0.8.0"
+          image: "registry.example/postrider:v0.9.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -155,7 +155,7 @@ spec:
             - {name: database, mountPath: /database, readOnly: true}
       containers:
         - name: relay
-          image: "registry.example/postrider:v0.8.0"
+          image: "registry.example/postrider:v0.9.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

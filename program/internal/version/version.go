@@ -16,7 +16,7 @@ var Linked struct{ Version, Commit, Date string }
 const module = "github.com/postrider/postrider"
 
 // source is the version of this source tree. Builds without a tag report it.
-const source = "v0.8.0"
+const source = "v0.9.0"
 
 // Release returns the version of the source as the Node.js and Python packages write it, such as 1.2.3. It is the same
 // however the binary was built.
