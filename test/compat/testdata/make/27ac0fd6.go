@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -142,8 +143,8 @@ func leaveCalls(ctx context.Context, w *world) error {
 	stop()
 
 	// A successor joins the roster, and leaves before it has taken a shard.
-	roster := w.store.(relay.Sharer)
-	if _, err := roster.Look(ctx, relay.Member{Owner: "worker-2", Routes: []string{"jobs"}}, time.Minute); err != nil {
+	roster := w.store
+	if _, err := roster.Look(ctx, storage.Member{Owner: "worker-2", Routes: []string{"jobs"}}, time.Minute); err != nil {
 		return err
 	}
 	if err := w.await("jobs", map[string]int{"blocked": 2}); err != nil {

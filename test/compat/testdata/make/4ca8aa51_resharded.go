@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,9 @@ import (
 
 // On PostgreSQL, version 0.7.0 (4ca8aa51) can add shards, and its relays fall asleep.
 func init() { modes["resharded"] = reshard }
+
+// afterLastMessage runs before the dump. A later version replaces it.
+var afterLastMessage = func(context.Context, string, *sql.DB) error { return nil }
 
 // keysPerKind is enough for most of the eight shards to get parked messages.
 const keysPerKind = 12
@@ -107,9 +111,10 @@ func reshard(ctx context.Context, program, at string) error {
 		serve(func() error {
 			return errors.Join(
 				w.await("audit", map[string]int{"sent": 4*keys + keysPerKind}),
-				awaitTrue(ctx, db, `SELECT last_value > 1 FROM postrider.wake_budget`))
+				awaitTrue(ctx, db, `SELECT last_value > 0 FROM postrider.wake_budget`))
 		}, audit),
 		enqueue(message(Label{"last", 1, "owed", "owed"}, "")),
+		func() error { return afterLastMessage(ctx, at, db) },
 	} {
 		if err := step(); err != nil {
 			return fmt.Errorf("step %d: %w", i, err)

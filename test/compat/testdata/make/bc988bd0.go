@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/db/mysqlurl"
-	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/connect/mysqlurl"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -63,7 +64,7 @@ func erase(ctx context.Context, w *world) error {
 		return err
 	}
 	// The row of a relay that never leaves, as after a crash. It gets the time of the erasure.
-	if _, err := w.store.(relay.Sharer).Look(ctx, relay.Member{Owner: "relay-3", Routes: []string{"customers"}}, time.Minute); err != nil {
+	if _, err := w.store.Look(ctx, storage.Member{Owner: "relay-3", Routes: []string{"customers"}}, time.Minute); err != nil {
 		return err
 	}
 	for _, filter := range [][]string{{"--key", "c1", "--keys-too"}, {"--key", "c2", "--type", "fails"}} {
