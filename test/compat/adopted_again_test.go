@@ -1,18 +1,22 @@
 package compat
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/deployment"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// The released trigger makes the same ids until somebody follows the advice of status. That keeps the
+// A trigger up to 0.7.0 makes the same ids until somebody follows the advice of status. That keeps the
 // pending and failed messages. Their rows are still marked, and a repair does not send them again.
 func TestReleasedAdoptionIsAdoptedAgain(t *testing.T) {
-	eachSince(t, second, func(t *testing.T, version, kind string) {
+	repeating := ends(versions[slices.Index(versions, second):slices.Index(versions, eighth)])
+	each(t, func(string) []string { return repeating }, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		handle := connect(t, db)
 		succeed(t, db, "migrate", "up")
@@ -55,48 +59,70 @@ func TestReleasedAdoptionIsAdoptedAgain(t *testing.T) {
 	}, "postgres")
 }
 
-// The tables of the last release are upgraded in the overlap, after their salt was changed. A released relay
-// then sends and marks the rows of both triggers, as in a rolling deploy or after a rollback.
+// 0.7.0 has adopted a table, whose salt is changed in the overlap. After the upgrade, the rows of both triggers are sent.
+func TestReleasedTriggerIsUpgradedInTheOverlap(t *testing.T) {
+	testsize.Matrix(t) // TestReleasedAdoptionIsAdoptedAgain upgrades the trigger in that release's dump
+	t.Parallel()
+	eachWayToFinishRows(t, func(d *deployment.Deployment, flags string) {
+		d.Binary = programs.Released(d.T, seventh)
+		adoptMails(d, flags)
+		d.Exec(`SELECT ` + column(d.T, d.SQL, `SELECT oid::regproc::text FROM pg_proc WHERE proname ~ '^adopted_.*_claim$'`)[0] + `(new_ids => true)`)
+		d.Exec(`INSERT INTO mails (payload) VALUES ('second salt')`)
+
+		d.Binary = programs.Postrider
+		d.Run(0, "migrate up")
+		d.Run(0, printed(d.T, d.URL, `adopt --table public.mails --again --yes`))
+		d.Exec(`INSERT INTO mails (payload) VALUES ('random')`)
+		switchAndSendMails(d, programs.Postrider, 3)
+	})
+}
+
+// The latest release sends and marks the rows of today's trigger, as in a rolling deploy or after a rollback.
 func TestReleasedRelayBesideAnUpgradedTrigger(t *testing.T) {
 	t.Parallel()
-	previous := programs.Released(t, seventh)
-	for name, flags := range map[string]string{"marked": "", "deleted": " --delete-sent"} {
-		t.Run(name, func(t *testing.T) {
-			db := pgtest.Database(t)
-			handle := connect(t, db)
-			runPrevious := func(command string) string {
-				t.Helper()
-				code, stdout, stderr := programs.Run(t, programs.Environment(t, "POSTRIDER_DB="+db), previous, strings.Fields(command)...)
-				if code != 0 {
-					t.Fatalf("%s: exit code %d\n%s%s", command, code, stdout, stderr)
-				}
-				return stdout
-			}
-			insert := func(payload string) { column(t, handle, `INSERT INTO mails (payload) VALUES ('`+payload+`')`) }
-			column(t, handle, `CREATE TABLE mails (id serial PRIMARY KEY, key text DEFAULT 'k', payload text, status text DEFAULT 'pending')`)
-			runPrevious("migrate up --shards 2")
-			runPrevious("adopt --table mails --yes" + flags)
-			insert("by the old relay")
-			insert("first salt")
-			column(t, handle, `SELECT `+column(t, handle, `SELECT oid::regproc::text FROM pg_proc WHERE proname ~ '^adopted_.*_claim$'`)[0]+`(new_ids => true)`)
-			insert("second salt")
+	eachWayToFinishRows(t, func(d *deployment.Deployment, flags string) {
+		previous := programs.Released(d.T, latest)
+		d.Binary = previous
+		adoptMails(d, flags)
 
-			succeed(t, db, "migrate", "up")
-			succeed(t, db, strings.Fields(printed(t, db, `adopt --table public.mails --again --yes`))...)
-			insert("random")
-			column(t, handle, `UPDATE mails SET status = 'sent' WHERE id = 1`)
-			expectOutput(t, db, "adopt --table mails --switch --yes", "starts with 3 messages")
-			expectOutput(t, db, "adopt --table mails --repair --yes", "Enqueued 0 missed rows")
+		d.Binary = programs.Postrider
+		d.Run(0, "migrate up")
+		d.Run(0, "adopt --table mails --again --yes")
+		d.Exec(`INSERT INTO mails (payload) VALUES ('after the upgrade')`)
+		switchAndSendMails(d, previous, 2)
+	})
+}
 
-			runPrevious("status")
-			if sent := runPrevious("relay --route mails --to stdout: --once"); strings.Count(sent, "\n") != 3 {
-				t.Errorf("the released relay has sent:\n%s", sent)
-			}
-			expectColumn(t, handle, `SELECT payload FROM mails WHERE status <> 'sent'`)
-			runPrevious("adopt --table mails --undo --yes")
-			expectColumn(t, handle, `SELECT proname FROM pg_proc WHERE proname ~ '^adopted_'`)
-		})
+// eachWayToFinishRows runs a test with the flags of adopt for marking sent rows, and in the matrix for deleting them.
+func eachWayToFinishRows(t *testing.T, test func(d *deployment.Deployment, flags string)) {
+	for _, name := range testsize.Sample([]string{"marked", "deleted"}, "marked") {
+		flags := map[string]string{"deleted": " --delete-sent"}[name]
+		t.Run(name, func(t *testing.T) { test(deployment.New(t, pgtest.Database(t)), flags) })
 	}
+}
+
+// adoptMails begins an overlap with two rows. The first is for the application's old relay.
+func adoptMails(d *deployment.Deployment, flags string) {
+	d.Exec(`CREATE TABLE mails (id serial PRIMARY KEY, key text DEFAULT 'k', payload text, status text DEFAULT 'pending')`)
+	d.Run(0, "migrate up --shards 2")
+	d.Run(0, "adopt --table mails --yes"+flags)
+	d.Exec(`INSERT INTO mails (payload) VALUES ('by the old relay'), ('before the upgrade')`)
+}
+
+// switchAndSendMails ends the overlap. Then a binary sends the pending rows, and undoes the adoption.
+func switchAndSendMails(d *deployment.Deployment, binary string, pending int) {
+	d.Exec(`UPDATE mails SET status = 'sent' WHERE id = 1`)
+	d.Run(0, "adopt --table mails --switch --yes", fmt.Sprintf("starts with %d messages", pending))
+	d.Run(0, "adopt --table mails --repair --yes", "Enqueued 0 missed rows")
+
+	d.Binary = binary
+	d.Run(0, "status")
+	if sent := d.Run(0, "relay --route mails --to stdout: --once"); strings.Count(sent, "\n") != pending {
+		d.T.Errorf("the relay has sent:\n%s", sent)
+	}
+	expectColumn(d.T, d.SQL, `SELECT payload FROM mails WHERE status <> 'sent'`)
+	d.Run(0, "adopt --table mails --undo --yes")
+	expectColumn(d.T, d.SQL, `SELECT proname FROM pg_proc WHERE proname ~ '^adopted_'`)
 }
 
 func doctorSays(t *testing.T, db string) string {

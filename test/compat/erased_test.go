@@ -31,17 +31,7 @@ func TestReleasedErasuresAndRouteSettings(t *testing.T) {
 			t.Errorf("replay of an erased message: exit code %d\n%s%s", code, out, errs)
 		}
 		broker := serve(t, db, "customers")
-		programs.Eventually(t, "the route has finished", nil, func() error {
-			var list struct{ Messages []struct{ State string } }
-			if err := json.Unmarshal([]byte(succeed(t, db, "list", "--json", "--route", "customers", "--topic", "customers")), &list); err != nil {
-				return err
-			}
-			states := map[string]int{}
-			for _, m := range list.Messages {
-				states[m.State]++
-			}
-			return programs.Unless(states["sent"] == 4 && states["discarded"] == 2, "the states are %v", states)
-		})
+		awaitStates(t, openAdmin(t, db), admin.Filter{Route: "customers", Topic: "customers"}, states{"sent": 4, "discarded": 2})
 		var got []string
 		for _, m := range broker.Messages("customers") {
 			got = append(got, string(m.Payload))
@@ -49,5 +39,5 @@ func TestReleasedErasuresAndRouteSettings(t *testing.T) {
 		if want := []string{"3", "5", "6"}; !slices.Equal(got, want) {
 			t.Errorf("the payloads %q were sent, want %q", got, want)
 		}
-	}, "postgres", "sqlite", "mysql")
+	}, anyStore("mysql")...)
 }

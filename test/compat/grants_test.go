@@ -103,7 +103,7 @@ func TestTheMigrationLetsConsumersClaim(t *testing.T) {
 // A released relay role can make producers notify, and a released writer does so. If the released script
 // runs after the migration, it may take the first away.
 func TestReleasedGrantsAndWaking(t *testing.T) {
-	eachSince(t, second, func(t *testing.T, version, kind string) {
+	sampleSince(t, second, func(t *testing.T, version, kind string) {
 		for _, scriptFirst := range []bool{true, false} {
 			db := released(t, version, kind)
 			if !scriptFirst {
@@ -143,7 +143,7 @@ func TestReleasedGrantsAndTimers(t *testing.T) {
 			`SELECT postrider.fire_timers('-infinity', '-infinity', 1, 1, '1 s')`: "relay",
 			`SELECT FROM postrider.timer`:                                         "relay viewer operator",
 			`SELECT FROM postrider.cron`:                                          "relay viewer operator",
-			`INSERT INTO postrider.cron SELECT * FROM postrider.cron`:             "relay",
+			`INSERT INTO postrider.cron SELECT * FROM postrider.cron LIMIT 0`:     "relay",
 			`UPDATE postrider.cron SET route = ''`:                                "relay",
 			`SELECT postrider.cron_enqueue('t', '', now(), gen_random_uuid())`:    "relay",
 			`DELETE FROM postrider.timer`:                                         "operator",

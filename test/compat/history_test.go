@@ -6,9 +6,6 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/store/mysqlstore"
-	"github.com/postrider/postrider/store/pgstore"
-	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // This version reads the attempts, receipts and actions that the released one has recorded.
@@ -16,15 +13,7 @@ func TestReleasedHistory(t *testing.T) {
 	sampleSince(t, second, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		succeed(t, db, "migrate", "up")
-		var store admin.Historian
-		switch dialect(kind) {
-		case "postgres":
-			store = pgstore.NewAdmin(openPool(t, db), "")
-		case "sqlite":
-			store = sqlitestore.NewAdmin(connect(t, db))
-		case "mysql":
-			store = openStore(t, db).(*mysqlstore.Store).Admin()
-		}
+		store := openAdminStore(t, db)
 		history := func(key, state string) (admin.History, string) {
 			var list struct{ Messages []admin.Item }
 			if err := json.Unmarshal([]byte(succeed(t, db, "list", "--json", "--route", "orders", "--key", key, "--state", state)), &list); err != nil || len(list.Messages) != 1 {
@@ -46,5 +35,5 @@ func TestReleasedHistory(t *testing.T) {
 		if h, _ := history("gone", "discarded"); len(h.Actions) != 1 || h.Actions[0].Note != "the customer is gone" {
 			t.Errorf("the actions are %+v", h.Actions)
 		}
-	}, "postgres", "sqlite", "mysql")
+	}, anyStore("sqlite")...)
 }

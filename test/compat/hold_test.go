@@ -1,18 +1,19 @@
 package compat
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
 	"github.com/postrider/postrider/test/internal/programs"
 )
-
-// The latest release has on_failure: release by default, and this version has hold.
 
 const overtaken = "been overtaken"
 
@@ -23,9 +24,9 @@ type failures struct {
 	fixed    atomic.Bool
 }
 
-func withFailures(t *testing.T, dialects []string, test func(*failures)) {
-	sampleDeployments(t, dialects, func(d *deployment.Deployment) {
-		f := &failures{Deployment: d, previous: programs.Released(d.T, latest)}
+func withFailures(t *testing.T, sample string, test func(*failures)) {
+	withPrevious(t, sample, func(d *deployment.Deployment, previous string) {
+		f := &failures{Deployment: d, previous: previous}
 		d.Answer(func(m outbox.Message) int {
 			if m.Type == "bad" && !f.fixed.Load() {
 				return http.StatusUnprocessableEntity
@@ -55,10 +56,18 @@ func (f *failures) enqueue(messageType, keys string) {
 	f.Commit(msgs)
 }
 
+// countParked also works on tables that lack a migration.
+func countParked(d *deployment.Deployment, state string) int {
+	return len(column(d.T, d.SQL, "SELECT 1 FROM "+d.Tables+"parked WHERE state = '"+state+"'"))
+}
+
 func (f *failures) awaitStates(failed, blocked int) {
 	f.T.Helper()
 	programs.Eventually(f.T, "the messages are settled", nil, func() error {
-		r := f.Status().Routes[0]
+		if gotFailed, gotBlocked := countParked(f.Deployment, "failed"), countParked(f.Deployment, "blocked"); gotFailed != failed || gotBlocked != blocked {
+			return fmt.Errorf("%d failed and %d blocked", gotFailed, gotBlocked)
+		}
+		r := f.Status().Routes[0] // only now, because it starts a program
 		gotFailed, _ := r.Count(outbox.StateFailed)
 		gotBlocked, _ := r.Count(outbox.StateBlocked)
 		return programs.Unless(gotFailed == int64(failed) && gotBlocked == int64(blocked) && r.Backlog == gotBlocked,
@@ -88,10 +97,9 @@ func (f *failures) neverSays(command, text string) {
 	}
 }
 
-// With on_failure: hold set before the upgrade, keys stay blocked through a roll and a rollback.
-func TestRollKeepsTheOrderIfHoldIsSetFirst(t *testing.T) {
-	withFailures(t, []string{"sqlite"}, func(f *failures) {
-		old := f.start(f.previous, ", on_failure: hold")
+func TestKeysStayBlockedInAnUpgradeAndARollback(t *testing.T) {
+	withFailures(t, "sqlite", func(f *failures) {
+		old := f.start(f.previous, "")
 		f.enqueue("bad", "0 1 2 3")
 		f.enqueue("good", "0 1 2 3")
 		f.awaitStates(4, 4)
@@ -105,11 +113,11 @@ func TestRollKeepsTheOrderIfHoldIsSetFirst(t *testing.T) {
 		f.awaitStates(6, 10)
 		f.neverSays("retry --route notify --dry-run", "overtaken")
 
-		old = f.start(f.previous, ", on_failure: hold")
+		old = f.start(f.previous, "")
 		current.Stop()
 		f.enqueue("good", "0 1 2 3 4 5")
 		f.awaitStates(6, 16)
-		f.Run(1, "status --check", "6 messages failed", "16 messages are blocked")
+		f.Run(1, "status --check", "6 messages failed", "16 messages of those keys")
 		f.fixed.Store(true)
 		f.Run(0, "retry --route notify --yes")
 		f.AwaitInOrder("notify", "mail")
@@ -117,11 +125,14 @@ func TestRollKeepsTheOrderIfHoldIsSetFirst(t *testing.T) {
 	})
 }
 
-// With the defaults, each lease of an old relay frees the keys. Nothing is lost, status reports what is
-// blocked, and retry what was overtaken.
-func TestRollWithDifferentDefaults(t *testing.T) {
-	withFailures(t, []string{"postgres", "mysql"}, func(f *failures) {
-		old := f.start(f.previous, "")
+// The upgrade also changes on_failure from release to hold, so each lease of an old relay frees the keys. Nothing is
+// lost, status reports what is blocked, and retry what was overtaken.
+func TestRollWithAChangeOfOnFailure(t *testing.T) {
+	// With one version: relay.TestOnFailure, and TestRetryAsksAboutAnOvertakenMessage in program/internal/cli.
+	testsize.Matrix(t)
+	const release = ", on_failure: release"
+	withFailures(t, "postgres", func(f *failures) {
+		old := f.start(f.previous, release)
 		f.enqueue("bad", "before")
 		f.awaitStates(1, 0)
 
@@ -144,7 +155,7 @@ func TestRollWithDifferentDefaults(t *testing.T) {
 		f.neverSays("status", "different on_failure")
 		f.Run(0, "retry --route notify --dry-run", "3 messages have "+overtaken)
 
-		old = f.start(f.previous, "")
+		old = f.start(f.previous, release)
 		current.Stop()
 		f.awaitStates(5, 0)
 		f.Run(1, "status --check", "5 messages failed")
@@ -174,7 +185,7 @@ func removeTopic(d *deployment.Deployment, previous, lease string) *programs.Pro
 func TestRemovedTopicBlocksItsKeysUntilARollback(t *testing.T) {
 	withPrevious(t, "sqlite", func(d *deployment.Deployment, previous string) {
 		current := removeTopic(d, previous, "5m")
-		d.Await("the mail is blocked", func() bool { return d.Count("--state blocked") == 1 })
+		d.Await("the mail is blocked", func() bool { return countParked(d, "blocked") == 1 })
 		d.Run(0, "status", "no longer subscribe to sms", "they block their keys")
 		current.Stop()
 
@@ -189,13 +200,15 @@ func TestRemovedTopicFreesItsKeysAfterTheGracePeriod(t *testing.T) {
 	withPrevious(t, "sqlite", func(d *deployment.Deployment, previous string) {
 		current := removeTopic(d, previous, "1s")
 		d.AwaitInOrder("notify", "mail")
-		d.Await("the sms is kept", func() bool { return d.Count("--topic sms --state failed,unrouted") == 1 })
+		operator, kept := openAdmin(d.T, d.URL), admin.Filter{Topic: "sms", States: []outbox.State{"failed", "unrouted"}}
+		d.Await("the sms is kept", func() bool { return len(list(d.T, operator, kept)) == 1 })
 		d.Run(1, "status --check")
 		current.Stop()
 	})
 }
 
-func TestRollbackOfARelayWithToNeedsChangeRoute(t *testing.T) {
+// Each version accepts the route that the other has recorded.
+func TestRelayWithToInAnUpgradeAndARollback(t *testing.T) {
 	withPrevious(t, "sqlite", func(d *deployment.Deployment, previous string) {
 		const relay = "relay --once --to stdout:"
 		d.Binary = previous
@@ -207,8 +220,6 @@ func TestRollbackOfARelayWithToNeedsChangeRoute(t *testing.T) {
 
 		d.Enqueue(1, outbox.Message{Key: "anna"}, "mail")
 		d.Binary = previous
-		d.Run(2, relay, "it would turn off on_failure: hold", "add --change-route")
-		d.Run(0, relay+" --change-route", "anna")
-		d.Run(0, relay)
+		d.Run(0, relay, "anna")
 	})
 }

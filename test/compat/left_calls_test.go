@@ -3,7 +3,6 @@ package compat
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -21,18 +20,17 @@ import (
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
-	"github.com/postrider/postrider/test/internal/programs"
 )
 
 // A worker of 0.6.0 has stopped and left two calls behind, of which one has committed. Their messages are
 // parked for a century, so they return only if the migration makes them due.
-// testdata/make/27ac0fd6.go describes them.
+// testdata/make/27ac0fd6.go describes them. TestTheMigrationChangesOnlyLeftCalls runs on each store.
 func TestReleasedLeftCalls(t *testing.T) {
 	only(t, sixth, func(t *testing.T, version, kind string) {
 		finishJobs(t, version, kind, []string{"committed 1 0"}, []string{
 			"committed 1 0", "committed 2 1", "committed 3 2", "unfinished 1 0", "unfinished 2 1", "unfinished 3 2",
 		})
-	}, allDialects...)
+	}, anyStore("sqlite")...)
 }
 
 // The rows of 0.7.0 include leased calls. Some others get the text of 0.6.0, and only one of them may change.
@@ -87,7 +85,7 @@ func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 // A released worker has crashed while its left calls held leases on their rows. No call that has committed takes
 // effect again, and the discarded one does not start. testdata/make/4ca8aa51.go describes them.
 func TestReleasedLeasedCalls(t *testing.T) {
-	sampleSince(t, seventh, func(t *testing.T, version, kind string) {
+	latestSince(t, seventh, func(t *testing.T, version, kind string) {
 		finishJobs(t, version, kind, []string{"committed 1 0", "unrecorded 1 0"}, []string{
 			"committed 1 0", "committed 2 1", "committed 3 2", "discarded 2 0", "discarded 3 1",
 			"unfinished 1 0", "unfinished 2 1", "unfinished 3 2", "unrecorded 1 0", "unrecorded 2 1", "unrecorded 3 2",
@@ -98,24 +96,13 @@ func TestReleasedLeasedCalls(t *testing.T) {
 // finishJobs handles the stored messages of the route jobs with the released grants. An effect has its key, its
 // payload, and the number of its key's earlier effects.
 func finishJobs(t *testing.T, version, kind string, effectsBefore, effectsAfter []string) {
-	db := released(t, version, kind)
-	as := func(string) string { return db }
-	if kind != "sqlite" {
-		as = releasedRoles(t, version, db)
-	}
-	migrateAsOwner(t, version, db, as)
+	db, as := migratedWithRoles(t, version, kind)
 	_, handle := openWriter(t, db)
 	const effectsSQL = `SELECT job, n, earlier FROM job_effects`
 	expectColumn(t, handle, effectsSQL, effectsBefore...)
 
 	serveJobs(t, openStore(t, as("relay")), kind, handle)
-	programs.Eventually(t, "the jobs are handled", nil, func() error {
-		var sent admin.Page
-		if err := json.Unmarshal([]byte(succeed(t, as("viewer"), strings.Fields("list --json --route jobs --state sent")...)), &sent); err != nil {
-			t.Fatal(err)
-		}
-		return programs.Unless(len(sent.Messages) == len(effectsAfter), "%d of %d are sent", len(sent.Messages), len(effectsAfter))
-	})
+	awaitStates(t, openAdmin(t, as("viewer")), admin.Filter{Route: "jobs", States: []outbox.State{"sent"}}, states{"sent": len(effectsAfter)})
 	expectColumn(t, handle, effectsSQL, effectsAfter...)
 }
 
@@ -123,10 +110,7 @@ func finishJobs(t *testing.T, version, kind string, effectsBefore, effectsAfter 
 // its key's earlier ones.
 func serveJobs(t *testing.T, store relay.Store, kind string, handle *sql.DB) {
 	t.Helper()
-	records := map[string]inbox.Store[*sql.Tx]{
-		"postgres": pgstore.SQLInbox{DB: handle}, "sqlite": sqlitestore.Inbox{DB: handle}, "mysql": mysqlstore.Inbox{DB: handle},
-	}[dialect(kind)]
-	handler := inbox.New(records, "jobs", inbox.Options{}).Publisher(func(ctx context.Context, tx *sql.Tx, m outbox.Message) error {
+	handler := inbox.New(inboxStore(kind, handle), "jobs", inbox.Options{}).Publisher(func(ctx context.Context, tx *sql.Tx, m outbox.Message) error {
 		var earlier int
 		if err := tx.QueryRowContext(ctx, fmt.Sprintf(`SELECT count(*) FROM job_effects WHERE job = '%s'`, m.Key)).Scan(&earlier); err != nil {
 			return err
@@ -149,4 +133,10 @@ func serveJobs(t *testing.T, store relay.Store, kind string, handle *sql.DB) {
 			t.Error(err)
 		}
 	})
+}
+
+func inboxStore(kind string, handle *sql.DB) inbox.Store[*sql.Tx] {
+	return map[string]inbox.Store[*sql.Tx]{
+		"postgres": pgstore.SQLInbox{DB: handle}, "sqlite": sqlitestore.Inbox{DB: handle}, "mysql": mysqlstore.Inbox{DB: handle},
+	}[dialect(kind)]
 }

@@ -11,11 +11,10 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// Relays roll from 0.7.0 to this version and back. Each starts calls that outlast it, and has its lease revoked by
-// the commands of both versions. Only the discarded calls are cancelled, and no message runs twice.
+// Relays roll from the latest release to this version and back. Each starts calls that outlast it, and has its lease
+// revoked by the commands of both versions. Only the discarded calls are cancelled, and no message runs twice.
 func TestDiscardsDuringLongCallsInAnUpgradeAndARollback(t *testing.T) {
-	sampleDeployments(t, []string{"postgres", "mysql"}, func(d *deployment.Deployment) {
-		released := programs.Released(d.T, seventh)
+	withPrevious(t, "postgres", func(d *deployment.Deployment, released string) {
 		r := &roll{Deployment: d, hook: longcalls.New(d.T), commands: []string{released, programs.Postrider}}
 		d.Binary = released
 		d.Run(0, "migrate up --shards 1")
@@ -24,7 +23,7 @@ func TestDiscardsDuringLongCallsInAnUpgradeAndARollback(t *testing.T) {
 		var relays []*programs.Process
 		for i, binary := range []string{released, programs.Postrider, released} {
 			d.Binary = binary
-			relays = append(relays, d.Start("--lease 1m --change-route --to "+r.hook.URL)) // the rollback ends on_failure: hold
+			relays = append(relays, d.Start("--lease 1m --to "+r.hook.URL))
 			if i > 0 {
 				relays[i-1].End(syscall.SIGTERM)
 				r.awaitNewHolder()
@@ -32,20 +31,15 @@ func TestDiscardsDuringLongCallsInAnUpgradeAndARollback(t *testing.T) {
 			r.discardDuringCalls(fmt.Sprint("relay", i))
 		}
 
-		// Each command discards a call that each stopping relay has left behind. The calls of the last relay stay,
-		// because 0.7.0 may start a discarded call once more if it has inherited that from an earlier lease.
+		// Each command discards a call that each relay has begun. The stopping relays have left theirs behind.
 		for i, key := range r.doomed {
-			if i >= 2*len(r.commands) {
-				r.hook.Accept(key + ".1")
-				r.want = append(r.want, fmt.Sprintf("%s.1 %[1]s.2", key))
-				continue
-			}
 			r.discard(r.commands[i%len(r.commands)], key+".1", func() {})
 			r.hook.AwaitCancel(key + ".1")
 			r.want = append(r.want, fmt.Sprintf("%s.1(cancelled) %[1]s.2", key))
 		}
 		r.hook.Accept(r.running...)
-		d.Await("all is sent", func() bool { return d.Count("--state pending,retrying,blocked,scheduled,failed") == 0 })
+		operator := openAdmin(d.T, d.URL)
+		awaitStates(d.T, operator, inStates("pending", "retrying", "blocked", "scheduled", "failed"), nil)
 		relays[2].End(syscall.SIGTERM)
 		for i, relay := range relays {
 			if code := relay.Code(); code != 0 {
@@ -53,7 +47,7 @@ func TestDiscardsDuringLongCallsInAnUpgradeAndARollback(t *testing.T) {
 			}
 		}
 		r.hook.Expect(r.want...)
-		if got := d.Count("--state discarded"); got != r.discarded {
+		if got := len(list(d.T, operator, inStates("discarded"))); got != r.discarded {
 			d.T.Errorf("%d messages are discarded, want %d", got, r.discarded)
 		}
 	})

@@ -19,7 +19,7 @@ import (
 )
 
 // dropped has the names of the latest release's manual that are gone. The changelog has a step for each.
-var dropped = map[string]bool{"poll.Config": true}
+var dropped = map[string]bool{}
 
 var (
 	namedFile     = regexp.MustCompile(`^// \w+\.go\npackage main`)
@@ -32,7 +32,7 @@ func TestNamesOfTheReleasedManual(t *testing.T) {
 	t.Parallel()
 	source := programs.ReleasedSource(t, latest)
 	folders := map[string]string{"postrider": "."} // by the package's name
-	for _, pattern := range []string{"*", "store/*", "source/*", "broker/*", "inbox/*"} {
+	for _, pattern := range []string{"*", "store/*", "broker/*", "inbox/*"} {
 		files, _ := filepath.Glob(filepath.Join(source, pattern, "*.go"))
 		for _, file := range files {
 			folder, _ := filepath.Rel(source, filepath.Dir(file))

@@ -15,7 +15,7 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// insertAsReleased sends the statement of pgstore.Pgx in 0.7.0, for two shards. The release's other producers call
+// insertAsReleased sends the statement of pgstore.Pgx in 0.8.0, for two shards. The release's other producers call
 // the function enqueue.
 func insertAsReleased(ctx context.Context, tx pgx.Tx, key string, payload []byte) error {
 	_, err := tx.Exec(ctx, fmt.Sprintf(`INSERT INTO "postrider".log_%d (topic, payload, key, type, headers, content_type, not_before, expires, id)
@@ -25,9 +25,9 @@ func insertAsReleased(ctx context.Context, tx pgx.Tx, key string, payload []byte
 	return err
 }
 
-// The migration alone makes messages follow their commits. Relay, producers and grants remain those of the release.
+// Messages follow their commits across the migration. Relay, producers and grants remain those of the release.
 func TestMessagesFollowTheirCommitsWithThePreviousRelease(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Matrix(t) // test/faults/order.TestMessagesFollowTheirCommits has the programs of this version
 	t.Parallel()
 	for _, source := range []string{"poll", "wal"} {
 		t.Run(source, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,12 +40,12 @@ func expectRefusal(t *testing.T, db, command string, texts ...string) (code int)
 
 // Before `migrate up`, each command says that the tables lack migrations, and changes nothing.
 func TestCommandsOnTablesThatLackMigrations(t *testing.T) {
-	eachSince(t, first, func(t *testing.T, version, kind string) {
+	each(t, func(dialect string) []string { return ends(outdated(t, dialect)) }, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		before := rowsByQuery(t, db)
 		next := fmt.Sprintf("%04d_", schemaVersions[version][dialect(kind)]+1)
 		commands := []string{"status", "pause orders"}
-		if version == latest {
+		if all := outdated(t, dialect(kind)); version == all[len(all)-1] && slices.Contains(anyStore("postgres"), dialect(kind)) {
 			commands = append(commands, "status --check", "list", "list --group", "list --state timer", "keys", "show 0/1", "audit", "tail", "resume audit",
 				"retry --topic orders --yes", "release --key failed --yes", "discard --topic orders --yes", "replay --topic orders --yes",
 				"erase --key s2 --yes", "route list", "route remove audit --force --yes", "verify --consumer billing --route orders",
@@ -67,7 +68,7 @@ func TestCommandsOnTablesThatLackMigrations(t *testing.T) {
 
 // A worker that may not wait fails, and one that may says why it waits.
 func TestAWorkerOnTablesThatLackMigrations(t *testing.T) {
-	only(t, latest, func(t *testing.T, version, kind string) {
+	lastOutdated(t, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		before := rowsByQuery(t, db)
 		for _, wait := range []bool{false, true} {
@@ -88,12 +89,12 @@ func TestAWorkerOnTablesThatLackMigrations(t *testing.T) {
 			_ = worker.Wait() // it has failed, or was killed
 		}
 		expectUnchanged(t, db, before)
-	}, allDialects...)
+	}, anyStore("sqlite")...)
 }
 
 // sqlitestore.Open migrates, so it is not among these.
 func TestTheLibraryOnTablesThatLackMigrations(t *testing.T) {
-	only(t, latest, func(t *testing.T, version, kind string) {
+	lastOutdated(t, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		before := rowsByQuery(t, db)
 		expectAdvice := func(err error) {
@@ -157,7 +158,7 @@ func awaitTexts(t *testing.T, output *programs.Output, texts ...string) {
 }
 
 func TestProducersNeedNoMigration(t *testing.T) {
-	only(t, latest, func(t *testing.T, version, kind string) {
+	lastOutdated(t, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		if kind != "sqlite" {
 			db = releasedRoles(t, version, db)("writer")

@@ -12,20 +12,16 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// withPrevious runs a test with the binary of the latest release. See sampleDeployments.
+// withPrevious is sampleDeployments for a test that also runs the binary of the latest release.
 func withPrevious(t *testing.T, sample string, test func(d *deployment.Deployment, previous string)) {
-	sampleDeployments(t, []string{sample}, func(d *deployment.Deployment) { test(d, programs.Released(d.T, latest)) })
+	sampleDeployments(t, sample, func(d *deployment.Deployment) { test(d, programs.Released(d.T, latest)) })
 }
 
-// sampleDeployments is deployment.Each at the full size. Below it, the test runs only on these dialects.
-func sampleDeployments(t *testing.T, dialects []string, test func(*deployment.Deployment)) {
-	if testsize.Full() {
-		deployment.Each(t, test)
-		return
-	}
+// sampleDeployments runs a test on an empty database of one dialect, and in the matrix on one of each kind.
+func sampleDeployments(t *testing.T, sample string, test func(*deployment.Deployment)) {
 	testsize.Slow(t)
 	t.Parallel()
-	for _, dialect := range dialects {
+	for _, dialect := range anyStore(sample) {
 		t.Run(dialect, func(t *testing.T) {
 			t.Parallel()
 			switch dialect {
@@ -50,7 +46,7 @@ func TestPreviousBinaryIsTheLatestRelease(t *testing.T) {
 		t.Errorf("programs.LatestRelease is %s, want %s", programs.LatestRelease, latest)
 	}
 	_, stdout, stderr := programs.Run(t, programs.Environment(t), programs.Released(t, latest), "version")
-	if !strings.HasPrefix(stdout, "postrider v0.7.0 ") {
+	if !strings.HasPrefix(stdout, "postrider v0.8.0 ") {
 		t.Errorf("its version is %s%s", stdout, stderr)
 	}
 }

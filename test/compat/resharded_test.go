@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +28,7 @@ const keysPerKind = 12
 // A backlog and parked messages have crossed a released split. With the released grants, each message that
 // was owed arrives once, and before the new message of its key.
 func TestReleasedReshardedOutbox(t *testing.T) {
-	sampleSince(t, seventh, func(t *testing.T, version, kind string) {
+	eachSince(t, seventh, func(t *testing.T, version, kind string) {
 		db := released(t, version+resharded, kind)
 		as, handle := releasedRoles(t, version, db), connect(t, db)
 		migrateKeepingEveryRow(t, version, db)
@@ -80,7 +79,7 @@ func TestReleasedReshardedOutbox(t *testing.T) {
 	}, "postgres")
 }
 
-// The released split has left a trigger that pins the number of shards.
+// The split of 0.7.0 has left a trigger that pins the number of shards.
 func TestReleasedReshardedOutboxIsSplitAgain(t *testing.T) {
 	sampleSince(t, seventh, func(t *testing.T, version, kind string) {
 		db := released(t, version+resharded, kind)
@@ -110,7 +109,7 @@ func TestReleasedReshardedOutboxIsSplitAgain(t *testing.T) {
 
 // A released relay may sleep through the migration. The budget that it has set must still make a producer notify.
 func TestReleasedSleepingRelayIsWoken(t *testing.T) {
-	sampleSince(t, seventh, func(t *testing.T, version, kind string) {
+	latestSince(t, seventh, func(t *testing.T, version, kind string) {
 		db := released(t, version+resharded, kind)
 		as := releasedRoles(t, version, db)
 		const budgetSQL = `SELECT budget FROM postrider.idle_state(false)`
@@ -158,27 +157,4 @@ func numbersByKey(t *testing.T, b *membroker.Broker) map[string][]int {
 	}
 	slices.Sort(numbers[""])
 	return numbers
-}
-
-// startRelay runs a relay that deletes nothing, until stop is called or the test ends.
-func startRelay(t *testing.T, db string, routes ...relay.Route) (stop func()) {
-	t.Helper()
-	r, err := relay.New(relay.Config{
-		Store: openStore(t, db), Logger: slog.New(slog.DiscardHandler), Retention: relay.Retention{Sent: relay.Keep, Failed: relay.Keep},
-		Routes: routes,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		if err := r.Run(ctx); err != nil {
-			t.Error(err)
-		}
-	}()
-	stop = func() { cancel(); <-ended }
-	t.Cleanup(stop)
-	return stop
 }

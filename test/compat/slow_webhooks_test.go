@@ -16,28 +16,20 @@ import (
 )
 
 func TestSlowWebhookDelaysOnlyItsKeyInADeploy(t *testing.T) {
-	sampleDeployments(t, []string{"postgres", "mysql"}, func(d *deployment.Deployment) {
-		if repeats := deployDuringSlowWebhooks(d, programs.Postrider); repeats > 0 {
-			d.T.Errorf("%d slow requests were repeated", repeats)
-		}
-	})
+	sampleDeployments(t, "mysql", func(d *deployment.Deployment) { deployDuringSlowWebhooks(d, programs.Postrider) })
 }
 
-// A released successor cannot read the result of a request that was left behind, so it may send it once more.
-func TestSlowWebhooksKeepTheirOrderInARollback(t *testing.T) {
-	testsize.Soak(t)
-	deployment.Each(t, func(d *deployment.Deployment) {
-		if repeats := deployDuringSlowWebhooks(d, programs.Released(d.T, latest)); repeats > len(slowKeys) {
-			d.T.Errorf("%d repeats of %d slow requests", repeats, len(slowKeys))
-		}
-	})
+func TestSlowWebhookDelaysOnlyItsKeyInARollback(t *testing.T) {
+	testsize.Matrix(t) // TestSlowWebhookDelaysOnlyItsKeyInADeploy has a successor of this version
+	withPrevious(t, "postgres", deployDuringSlowWebhooks)
 }
 
 // slowKeys has a key for each of two shards.
 var slowKeys = []string{"ben", "anna"}
 
 // deployDuringSlowWebhooks lets a relay join and the first one stop, while each shard has an unanswered request.
-func deployDuringSlowWebhooks(d *deployment.Deployment, successor string) (repeats int) {
+// None is repeated.
+func deployDuringSlowWebhooks(d *deployment.Deployment, successor string) {
 	unanswered, answer := context.WithCancel(d.T.Context())
 	defer answer()
 	var slowRequests atomic.Int64
@@ -79,5 +71,7 @@ func deployDuringSlowWebhooks(d *deployment.Deployment, successor string) (repea
 	}
 	d.AwaitInOrder("notify", "slow", "follower")
 	next.Stop()
-	return int(slowRequests.Load()) - len(slowKeys)
+	if repeats := int(slowRequests.Load()) - len(slowKeys); repeats > 0 {
+		d.T.Errorf("%d slow requests were repeated", repeats)
+	}
 }

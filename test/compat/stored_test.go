@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/connect/mysqlurl"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/membroker"
@@ -55,15 +56,15 @@ func arrived(t *testing.T, b *membroker.Broker) (all []label) {
 // The migrations keep every row, and a relay of this version finishes what a released one left: each
 // message that was owed arrives once and in order, and nothing that was sent comes again.
 func TestStoredMessagesAreFinished(t *testing.T) {
-	eachDump(t, func(t *testing.T, version, kind string) {
+	eachSince(t, first, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		migrateKeepingEveryRow(t, version, db)
 		sentWithGrants := version != first && (kind == "postgres" || kind == string(mysqltest.MariaDB))
-		if sentWithGrants && !testsize.Full() {
+		if sentWithGrants && !testsize.Wide() {
 			return // TestReleasedGrants does the rest
 		}
 		finishStored(t, version, func(string) string { return db })
-	})
+	}, allDialects...)
 }
 
 // finishStored sends the stored messages of the topic orders. as returns the database's URL for a
@@ -133,10 +134,10 @@ func finishStored(t *testing.T, version string, as func(role string) string) {
 	if len(arrived(t, orders)) != owedByOrders+3 || len(got) != owedByAudit {
 		t.Errorf("%d and %d messages came, want %d and %d", len(arrived(t, orders)), len(got), owedByOrders+3, owedByAudit)
 	}
-	for state, want := range map[string]int{"scheduled": 2, "expired": 2, "discarded": 1, "pending": 0, "blocked": 0, "failed": 0} {
-		var list struct{ Messages []struct{ ID string } }
-		if err := json.Unmarshal([]byte(run("list", "--json", "--topic", "orders", "--state", state)), &list); err != nil || len(list.Messages) != want {
-			t.Errorf("%d messages are %s, want %d; %v", len(list.Messages), state, want, err)
+	operator := openAdmin(t, as("operator"))
+	for state, want := range map[outbox.State]int{"scheduled": 2, "expired": 2, "discarded": 1, "pending": 0, "blocked": 0, "failed": 0} {
+		if got := len(list(t, operator, admin.Filter{Topic: "orders", States: []outbox.State{state}})); got != want {
+			t.Errorf("%d messages are %s, want %d", got, state, want)
 		}
 	}
 	if again := handle(t); again {
@@ -226,21 +227,7 @@ func serve(t *testing.T, db, name string, topics ...string) *membroker.Broker {
 	if len(topics) == 0 {
 		topics = []string{name}
 	}
-	store := openStore(t, db)
 	broker := membroker.New()
-	r, err := relay.New(relay.Config{
-		Store: store, Logger: slog.New(slog.DiscardHandler), Retention: relay.Retention{Sent: relay.Keep, Failed: relay.Keep},
-		Routes: []relay.Route{{Name: name, Topics: topics, Publisher: &membroker.Publisher{Broker: broker, Queue: name}}},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- r.Run(t.Context()) }()
-	t.Cleanup(func() {
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	})
+	startRelay(t, db, relay.Route{Name: name, Topics: topics, Publisher: &membroker.Publisher{Broker: broker, Queue: name}})
 	return broker
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
@@ -51,7 +52,7 @@ func TestTakeoverInTheMiddleOfABacklog(t *testing.T) {
 				d.RouteSettings = ", tenant_header: tenant"
 				relay := d.Start("--retention-sent 0s --lease 5s --limits-in-flight-messages 100 " + d.Config("hook: noisy, quiet"))
 				d.AwaitQuiet("hook", neighbour, c.backlog)
-				d.Await("the quiet messages are settled", func() bool { return d.Count("--topic quiet --state pending") == 0 })
+				awaitStates(d.T, openAdmin(d.T, d.URL), admin.Filter{Topic: quiet, States: []outbox.State{"pending"}}, nil)
 				c.end(relay)
 
 				d.Commit(c.msgs[:20]) // these must not overtake the backlog of their keys

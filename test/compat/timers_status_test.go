@@ -45,7 +45,7 @@ func scheduleOverdueTimer(t *testing.T, db string) {
 }
 
 func TestOverdueTimersAreReportedWhileNoRelayRuns(t *testing.T) {
-	sampleDeployments(t, []string{"postgres"}, func(d *deployment.Deployment) {
+	sampleDeployments(t, "postgres", func(d *deployment.Deployment) {
 		d.Run(0, "migrate up --shards 2")
 		scheduleOverdueTimer(d.T, d.URL)
 		d.Run(1, "status --check", "1 timer waiting", "1 timer is overdue by 1h", "no relay has run yet")
@@ -57,7 +57,7 @@ func TestOverdueTimersAreReportedWhileNoRelayRuns(t *testing.T) {
 		expectLines(d.T, file, `postrider_problems{kind="timers_overdue",level="error",route=""} 1`, "postrider_waiting_timers 1", "postrider_store_up 1")
 
 		d.Start(d.Config("shop: orders"))
-		d.Await("the timer has fired", func() bool { return d.Status().Timers.Waiting == 0 })
+		d.Await("the timer has fired", func() bool { return len(column(d.T, d.SQL, "SELECT 1 FROM "+d.Tables+"timer")) == 0 })
 		if status := d.Run(0, "status"); strings.Contains(status, "timer waiting") || strings.Contains(status, "timers waiting") {
 			d.T.Errorf("status mentions timers:\n%s", status)
 		}
@@ -104,7 +104,7 @@ func TestStatusAndDoctorWithoutPrivilegesOnTimers(t *testing.T) {
 		if status := succeed(t, as("relay"), "status"); strings.Contains(status, "timer waiting") || strings.Contains(status, "not checked") {
 			t.Errorf("the timer has not fired:\n%s", status)
 		}
-	}, "postgres", "mysql")
+	}, bothServers("mysql")...)
 }
 
 // privilegesOf returns doctor's result about the privileges.

@@ -22,12 +22,7 @@ import (
 // testdata/make/a1081b10.go describes them.
 func TestReleasedTimers(t *testing.T) {
 	sampleSince(t, fifth, func(t *testing.T, version, kind string) {
-		db := released(t, version, kind)
-		as := func(string) string { return db }
-		if kind != "sqlite" {
-			as = releasedRoles(t, version, db)
-		}
-		migrateAsOwner(t, version, db, as)
+		_, as := migratedWithRoles(t, version, kind)
 		ctx := t.Context()
 		writer, handle := openWriter(t, as("writer"))
 		cancel := func(key string, want bool) {
@@ -69,7 +64,7 @@ func TestReleasedTimers(t *testing.T) {
 		}
 		cancel("due", false)
 		cancel("far", true)
-	}, allDialects...)
+	}, anyStore("mysql")...)
 }
 
 // openWriter returns the writer for a database of any kind, and a handle that can write beside a relay.

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -36,7 +35,7 @@ func TestReleasedChangeOfTopics(t *testing.T) {
 		}
 
 		for _, route := range status.Routes {
-			if slices.Contains([]string{"reports", "news", "print", "invoices", "shipments"}, route.Name) {
+			if slices.Contains([]string{"reports", "news", "print", "invoices", "shipments", "fees"}, route.Name) {
 				catchUp(t, db, route)
 			}
 		}
@@ -63,7 +62,7 @@ func TestReleasedChangeOfTopics(t *testing.T) {
 		}
 		succeed(t, db, "replay", "--route", "notify", "--state", "unrouted", "--topic", "sms", "--yes")
 		awaitKeys(t, broker, "mail-pending", "mail-snoozed", "pair", "pair", "sms-passed")
-	}, allDialects...)
+	}, anyStore("postgres")...)
 }
 
 func TestReleasedDiscardHoldsForANewRoute(t *testing.T) {
@@ -72,7 +71,7 @@ func TestReleasedDiscardHoldsForANewRoute(t *testing.T) {
 		succeed(t, db, "migrate", "up")
 		catchUp(t, db, admin.RouteStatus{Name: "later", Topics: []string{"junk", "typo"}})
 		checkStates(t, db, "--route later", "junk discarded", "typo sent")
-	}, allDialects...)
+	}, anyStore("sqlite")...)
 }
 
 // checkStates checks the key and state of each message that list finds, in sorted order.
@@ -99,16 +98,7 @@ func catchUp(t *testing.T, db string, status admin.RouteStatus) {
 	if len(status.Destinations) > 0 {
 		route.To = status.Destinations[0]
 	}
-	r, err := relay.New(relay.Config{
-		Store: openStore(t, db), Logger: slog.New(slog.DiscardHandler), Retention: relay.Retention{Sent: relay.Keep, Failed: relay.Keep},
-		Routes: []relay.Route{route},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := r.RunOnce(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	runOnce(t, db, relay.Config{Routes: []relay.Route{route}})
 }
 
 // cleanAtOnce deletes all that retention may delete, however young it is.

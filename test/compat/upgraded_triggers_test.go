@@ -34,7 +34,7 @@ func TestTriggersThatAReleaseHasUpgradedOrMade(t *testing.T) {
 		write("51")
 		succeed(t, as("owner"), "migrate", "up")
 		write("52")
-		expectHealthyTriggers(t, as("viewer"))
+		expectHealthyTriggers(t, version, as("viewer"))
 		column(t, application, `UPDATE suppliers SET name = 'changed' WHERE id = 1`)
 		column(t, application, `UPDATE suppliers SET cost = 1 WHERE id = 2`) // the column is not captured
 		column(t, application, `DELETE FROM suppliers WHERE id = 2`)
@@ -70,7 +70,7 @@ func TestTriggersThatAReleaseHasUpgradedOrMade(t *testing.T) {
 
 // expectHealthyTriggers checks that status lists both captures, and that its only problem with a table is the
 // row that the adoption of invoices has refused.
-func expectHealthyTriggers(t *testing.T, db string) {
+func expectHealthyTriggers(t *testing.T, version, db string) {
 	t.Helper()
 	var status struct {
 		Captured []admin.CapturedTable
@@ -90,6 +90,9 @@ func expectHealthyTriggers(t *testing.T, db string) {
 	}
 	want := []string{"public.products is captured", "public.suppliers is captured", "1 row of table public.invoices cannot be sent",
 		"table public.invoices has an older trigger, which can repeat message ids", "table public.shipments has an older trigger, which can repeat message ids"}
+	if isSince(version, eighth) { // it has made the trigger of invoices, with random ids
+		want = slices.Delete(want, 3, 4)
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("status (-want +got):\n%s", diff)
 	}

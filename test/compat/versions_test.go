@@ -17,13 +17,17 @@ const (
 	fifth   = "a1081b10"
 	sixth   = "27ac0fd6"
 	seventh = "4ca8aa51"
+	eighth  = "fa944883"
 )
 
 // beforeTimers is the last version without timers and capture.
 const beforeTimers = fourth
 
+// hasAllTables is the first version after which no migration adds a table on MySQL.
+const hasAllTables = eighth
+
 var (
-	versions = []string{first, second, third, fourth, fifth, sixth, seventh}
+	versions = []string{first, second, third, fourth, fifth, sixth, seventh, eighth}
 	latest   = versions[len(versions)-1]
 )
 
@@ -36,6 +40,7 @@ var schemaVersions = map[string]map[string]int{
 	fifth:   {"postgres": 13, "sqlite": 9, "mysql": 3},
 	sixth:   {"postgres": 14, "sqlite": 9, "mysql": 3},
 	seventh: {"postgres": 17, "sqlite": 9, "mysql": 3},
+	eighth:  {"postgres": 21, "sqlite": 11, "mysql": 5},
 }
 
 var allDialects = []string{"postgres", "sqlite", "mysql"}
@@ -62,65 +67,70 @@ func isSince(version, oldest string) bool {
 	return slices.Index(versions, version) >= slices.Index(versions, oldest)
 }
 
-// sampleEnds returns all versions at the full size. Below it, it returns the oldest, whose data goes
-// through the most migrations, and the latest, which has the most features.
-func sampleEnds(all []string) []string {
-	if testsize.Full() {
-		return all
-	}
-	return slices.Compact([]string{all[0], all[len(all)-1]})
+// anyStore returns the dialects for a test whose behaviour does not depend on the store: all in the matrix, and
+// otherwise the chosen one.
+func anyStore(chosen string) []string { return testsize.Sample(allDialects, chosen) }
+
+// bothServers is anyStore for a test that needs roles.
+func bothServers(chosen string) []string {
+	return testsize.Sample([]string{"postgres", "mysql"}, chosen)
 }
 
-// eachDump runs a test on the databases that the released versions wrote. See sampleEnds.
-func eachDump(t *testing.T, test releasedTest) {
-	t.Parallel()
-	for _, dialect := range allDialects {
-		for _, version := range sampleEnds(since(first, dialect)) {
-			runOn(t, version, dialect, mysqltest.Each, test)
-		}
-	}
+// ends returns the oldest version, whose data goes through the most migrations, and the newest, which has the most
+// features. In the matrix it returns all.
+func ends(all []string) []string {
+	return testsize.Sample(all, slices.Compact([]string{all[0], all[len(all)-1]})...)
 }
 
-// eachSince runs a test with oldest and the later versions. See sampleEnds. Below the full size, MariaDB
-// stands for MySQL.
+// outdated returns the versions whose tables lack a migration of today.
+func outdated(t *testing.T, dialect string) []string {
+	return slices.DeleteFunc(since(first, dialect), func(version string) bool { return isCurrent(t, version, dialect) })
+}
+
+// eachSince runs a test with the ends of oldest and the later versions.
 func eachSince(t *testing.T, oldest string, test releasedTest, dialects ...string) {
-	t.Parallel()
-	for _, dialect := range dialects {
-		for _, version := range sampleEnds(since(oldest, dialect)) {
-			runOn(t, version, dialect, mysqltest.One, test)
-		}
-	}
+	each(t, func(dialect string) []string { return ends(since(oldest, dialect)) }, test, dialects...)
 }
 
-// sampleSince is eachSince for a test of one feature. Below the full size it runs only the oldest version
-// of each dialect, whose data goes through the most migrations.
+// sampleSince is eachSince for a test of one feature. Outside the matrix it runs only the oldest version.
 func sampleSince(t *testing.T, oldest string, test releasedTest, dialects ...string) {
-	t.Parallel()
-	for _, dialect := range dialects {
+	each(t, func(dialect string) []string {
 		all := since(oldest, dialect)
-		for _, version := range all[:testsize.Pick(1, len(all))] {
-			runOn(t, version, dialect, mysqltest.One, test)
-		}
-	}
+		return testsize.Sample(all, all[0])
+	}, test, dialects...)
+}
+
+// latestSince is eachSince for data that the releases have stored alike. Outside the matrix it runs only the latest.
+func latestSince(t *testing.T, oldest string, test releasedTest, dialects ...string) {
+	each(t, func(dialect string) []string { return testsize.Sample(since(oldest, dialect), latest) }, test, dialects...)
 }
 
 // only runs a test with one version.
 func only(t *testing.T, version string, test releasedTest, dialects ...string) {
-	t.Parallel()
-	for _, dialect := range dialects {
-		runOn(t, version, dialect, mysqltest.One, test)
-	}
+	each(t, func(string) []string { return []string{version} }, test, dialects...)
 }
 
-type flavorTest = func(*testing.T, mysqltest.Flavor)
+// lastOutdated runs a test with the newest version whose tables lack a migration.
+func lastOutdated(t *testing.T, test releasedTest, dialects ...string) {
+	each(t, func(dialect string) []string {
+		all := outdated(t, dialect)
+		return all[len(all)-1:]
+	}, test, dialects...)
+}
 
-func runOn(t *testing.T, version, dialect string, flavors func(*testing.T, flavorTest), test releasedTest) {
-	t.Run(version+"/"+dialect, func(t *testing.T) {
-		t.Parallel()
-		if dialect != "mysql" {
-			test(t, version, dialect)
-			return
+// each runs a test with some versions of each dialect. Outside the matrix, MariaDB stands for MySQL.
+func each(t *testing.T, versionsOf func(dialect string) []string, test releasedTest, dialects ...string) {
+	t.Parallel()
+	for _, dialect := range dialects {
+		for _, version := range versionsOf(dialect) {
+			t.Run(version+"/"+dialect, func(t *testing.T) {
+				t.Parallel()
+				if dialect != "mysql" {
+					test(t, version, dialect)
+					return
+				}
+				mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) { test(t, version, string(f)) })
+			})
 		}
-		flavors(t, func(t *testing.T, f mysqltest.Flavor) { test(t, version, string(f)) })
-	})
+	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // LatestRelease is the commit of the latest release.
-const LatestRelease = "4ca8aa51"
+const LatestRelease = "fa944883"
 
 // EnvPrevious can give the absolute path of a built binary of the latest release.
 const EnvPrevious = "POSTRIDER_TEST_PREVIOUS"
