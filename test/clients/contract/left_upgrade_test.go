@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// Building the release takes minutes. The language does not matter, because the child decides what runs.
+// It waits for several leases. The language does not matter, because the child decides what runs.
 func TestLongCallsInUpgradesAndRollbacks(t *testing.T) {
 	testsize.Soak(t)
 	t.Parallel()

@@ -37,7 +37,7 @@ func TestAlembicCompletesAnUpgrade(t *testing.T) {
 	}
 }
 
-// The migrations before the last one count as applied, as in a project of the latest release.
+// The migrations up to 0006 count as applied, as in a project of 0.7.0.
 func TestDjangoCompletesAnUpgrade(t *testing.T) {
 	db := upgrade.Database(t)
 	manageProject(t, db).says(t, `python manage.py shell -c '

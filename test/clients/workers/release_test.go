@@ -33,22 +33,28 @@ func TestPackageRefusesTheBinaryOfAnotherRelease(t *testing.T) {
 	refusesUntilAdviceIsFollowed := func(t *testing.T, p project, program string) {
 		d := postgres(t)
 		d.enqueue(order("4711", "{}"))
-		p.write("old/postrider", fmt.Sprintf("#!/bin/sh\necho started >> starts\nexec '%s' \"$@\"\n", released))
 		p = p.with("DATABASE_URL=" + d.url)
 		withOldBinary := `PATH="$PWD/old:$PATH" ` + program
+		version := strings.TrimPrefix(strings.Fields(releasedVersion)[1], "v")
 
-		output := p.run(false, "both must be of one release", "sh", "-c", withOldBinary)
-		want := fmt.Sprintf("the package is version %s, but the binary %s is version ", programs.Release(t), p.file("old/postrider"))
-		_, rest, _ := strings.Cut(output, want)
-		if version := strings.Fields(releasedVersion)[1]; !strings.HasPrefix(strings.TrimPrefix(rest, "v"), version[1:]) {
-			t.Fatalf("want %q and %s in:\n%s", want, version, output)
+		// First the binary refuses the package. Then it is told its own version, so that the package must refuse it.
+		var rest string
+		for i, variable := range []string{"", "POSTRIDER_PACKAGE_VERSION=" + version} {
+			p.write("old/postrider", fmt.Sprintf("#!/bin/sh\necho started >> starts\n%s exec '%s' \"$@\"\n", variable, released))
+			output := p.run(false, "both must be of one release", "sh", "-c", withOldBinary)
+			binary := []string{released, p.file("old/postrider")}[i]
+			want := fmt.Sprintf("the package is version %s, but the binary %s is version %s", programs.Release(t), binary, version)
+			var found bool
+			if _, rest, found = strings.Cut(output, want); !found {
+				t.Fatalf("want %q in:\n%s", want, output)
+			}
+			if starts := string(must(os.ReadFile(p.file("starts")))); starts != strings.Repeat("started\n", i+1) {
+				t.Errorf("the binary must start once in each run, got %q", starts)
+			}
+			d.await(0, tracesOfAWorker)
+			must(d.Exec("DROP TABLE invoices"))
 		}
-		if starts := string(must(os.ReadFile(p.file("starts")))); starts != "started\n" {
-			t.Errorf("the binary must start once, got %q", starts)
-		}
-		d.await(0, tracesOfAWorker)
 
-		must(d.Exec("DROP TABLE invoices"))
 		p.sh("", strings.Split(rest, "`")[1])
 		p.sh("4711", withOldBinary)
 	}

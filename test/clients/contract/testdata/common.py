@@ -170,7 +170,7 @@ def decode(untyped: dict[str, Any]) -> Payload:
 
 
 def failure_of(message: postrider.Received) -> dict[str, str] | None:
-    failure = getattr(message, "failure", None)  # a task has none, nor has a message of the latest release
+    failure = getattr(message, "failure", None)  # a task has none
     return asdict(failure) if failure else None
 
 
