@@ -131,12 +131,15 @@ func adoptAll(t *testing.T, binary string, fixtures []fixture) (outcomes []outco
 	return outcomes
 }
 
-// At full size, the released binaries adopt every table too, and each difference is logged.
+// In the matrix, the released binaries adopt the tables too, and each difference is logged. The full size has every table.
 func TestMappingsAreStable(t *testing.T) {
 	t.Parallel()
 	fixtures, releases := everyPart, []string(nil)
 	if testsize.Full() {
-		fixtures, releases = allFixtures(t), []string{"d9bedd8", "bc988bd0", "986af91a", "a1081b10", "27ac0fd6", "4ca8aa51"}
+		fixtures = allFixtures(t)
+	}
+	if testsize.Wide() {
+		releases = []string{"d9bedd8", "bc988bd0", "986af91a", "a1081b10", "27ac0fd6", "4ca8aa51", "fa944883"}
 	}
 	current := adoptAll(t, programs.Postrider, fixtures)
 	for i, f := range everyPart {

@@ -11,13 +11,25 @@ import (
 	core "k8s.io/api/core/v1"
 
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// releasedChart is from: git archive --format=tar.gz --prefix=postrider/ d9bedd8:deploy/helm/postrider
-const releasedChart = "testdata/d9bedd8.tgz"
+// oldestChart is from: git archive --format=tar.gz --prefix=postrider/ d9bedd8:deploy/helm/postrider
+const oldestChart = "testdata/d9bedd8.tgz"
 
 func TestUpgradeOfTheReleasedChart(t *testing.T) {
 	t.Parallel()
+	testUpgradeFrom(t, filepath.Join(programs.ReleasedSource(t, programs.LatestRelease), "deploy/helm/postrider"))
+}
+
+// With --reuse-values, an installation keeps the defaults of its first chart through all upgrades.
+func TestUpgradeOfTheOldestChart(t *testing.T) {
+	testsize.Matrix(t) // TestUpgradeOfTheReleasedChart has the latest one
+	t.Parallel()
+	testUpgradeFrom(t, oldestChart)
+}
+
+func testUpgradeFrom(t *testing.T, releasedChart string) {
 	// With --reuse-values, Helm takes the old chart's defaults in place of the new ones.
 	reusing := t.TempDir()
 	must(t, os.CopyFS(reusing, os.DirFS(chart)))
@@ -40,7 +52,7 @@ func TestUpgradeOfTheReleasedChart(t *testing.T) {
 		}
 	}
 	if testsize.Full() {
-		t.Run("on a real API server", onAPIServer)
+		t.Run("on a real API server", func(t *testing.T) { onAPIServer(t, releasedChart) })
 	}
 }
 
@@ -55,7 +67,7 @@ func immutable(object any) any {
 	return nil
 }
 
-func onAPIServer(t *testing.T) {
+func onAPIServer(t *testing.T, releasedChart string) {
 	s := startAPIServer(t)
 	const noOperator = "serviceMonitor.enabled=false,prometheusRule.enabled=false"
 	s.install(allValues, "outbox", releasedChart, "--set", noOperator)
