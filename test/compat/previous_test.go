@@ -1,12 +1,9 @@
 package compat
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testkit/mysqltest"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/deployment"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -19,23 +16,7 @@ func withPrevious(t *testing.T, sample string, test func(d *deployment.Deploymen
 
 // sampleDeployments runs a test on an empty database of one dialect, and in the matrix on one of each kind.
 func sampleDeployments(t *testing.T, sample string, test func(*deployment.Deployment)) {
-	testsize.Slow(t)
-	t.Parallel()
-	for _, dialect := range anyStore(sample) {
-		t.Run(dialect, func(t *testing.T) {
-			t.Parallel()
-			switch dialect {
-			case "postgres":
-				test(deployment.New(t, pgtest.Database(t)))
-			case "sqlite":
-				test(deployment.New(t, "sqlite:"+filepath.Join(t.TempDir(), "outbox.db")))
-			default:
-				mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
-					test(deployment.New(t, mysqltest.URL(mysqltest.Database(t, f))))
-				})
-			}
-		})
-	}
+	deployment.WithoutTables(t, testsize.Sample(deployment.Stores, deployment.Store(sample)), test)
 }
 
 // If another binary stood in for the release, the rolling tests would pass and prove nothing.

@@ -64,6 +64,12 @@ func Sample[T any](all []T, chosen ...T) []T {
 	return chosen
 }
 
+// OneOf returns all if Wide is true, and otherwise the one that the name selects. Pass the test's name: then the tests
+// are spread over the choices, and each gets the same one in every run and commit.
+func OneOf[T any](name string, all ...T) []T {
+	return Sample(all, all[Rand(0, name).IntN(len(all))])
+}
+
 // Soak skips the test below full size. Call it first in a long load, or another expensive test whose
 // behaviour a cheaper test covers in CI.
 func Soak(t testing.TB) {

@@ -2,6 +2,7 @@ package testsize
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -52,6 +53,28 @@ func TestTheWholeMatrixRunsInMatrixAndSoak(t *testing.T) {
 		if Matrix(s); s.skipped != (len(want) < len(all)) {
 			t.Errorf("size %q: skipped is %t", size, s.skipped)
 		}
+	}
+}
+
+func TestOneOfSpreadsTestsByTheirNamesAlone(t *testing.T) {
+	t.Setenv(EnvSize, "short")
+	counts := map[int]int{}
+	for i := range 60 {
+		name := fmt.Sprint("Test", i)
+		t.Setenv(EnvCommit, "a1081b10")
+		got := OneOf(name, 1, 2, 3)
+		t.Setenv(EnvCommit, "fa944883")
+		if again := OneOf(name, 1, 2, 3); len(got) != 1 || !slices.Equal(got, again) {
+			t.Fatalf("%s gets %v, and in another commit %v", name, got, again)
+		}
+		counts[got[0]]++
+	}
+	if min(counts[1], counts[2], counts[3]) < 10 {
+		t.Errorf("the choices have these numbers of tests: %v", counts)
+	}
+	t.Setenv(EnvSize, "matrix")
+	if got := OneOf("Test", 1, 2, 3); len(got) != 3 {
+		t.Errorf("the whole matrix has only %v", got)
 	}
 }
 

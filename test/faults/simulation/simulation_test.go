@@ -156,6 +156,9 @@ func (b backend) plansInCI() int {
 	return 3
 }
 
+// secondBackends share the directed plans that name no backend. Each of those also runs in memory.
+var secondBackends = []string{sqliteFakeTime.name, sqliteRealTime.name, postgres.name, mysql(mysqltest.MariaDB).name}
+
 func TestDirectedPlans(t *testing.T) {
 	t.Parallel()
 	onEachBackend(t, func(t *testing.T, b backend) {
@@ -171,6 +174,9 @@ func TestDirectedPlans(t *testing.T) {
 		together(t, b, names, func(t *testing.T, i int) {
 			d := plans[i]
 			isSecondBackend := b.name != inMemory.name && d.on == nil
+			if isSecondBackend && !slices.Contains(testsize.OneOf(d.name, secondBackends...), b.name) {
+				testsize.Matrix(t)
+			}
 			if isSecondBackend && d.long {
 				testsize.Soak(t)
 			}

@@ -100,7 +100,7 @@ func TestRemovedTopics(t *testing.T) {
 		names = append(names, d.name)
 	}
 	backends := inFakeTime // these plans wait for the grace period
-	if testsize.Full() {
+	if testsize.Wide() {
 		backends = onEachBackend
 	}
 	backends(t, func(t *testing.T, b backend) {

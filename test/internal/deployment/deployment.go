@@ -1,5 +1,5 @@
 // Package deployment runs relay processes with changing configurations against one database and one
-// webhook receiver. It uses only SQL and the command line, so it also works with released binaries.
+// webhook receiver. It drives them by SQL and the command line, so it also works with released binaries.
 package deployment
 
 import (
@@ -27,8 +27,6 @@ import (
 	"github.com/postrider/postrider/internal/connect/mysqlurl"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
-	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
@@ -58,16 +56,7 @@ type Deployment struct {
 	held     chan struct{}                     // if not nil, answers wait until it is closed
 }
 
-// Each runs a test on an empty database of each kind. Below full size, MariaDB stands for MySQL.
-func Each(t *testing.T, test func(*Deployment)) {
-	testsize.Slow(t)
-	t.Parallel()
-	t.Run("postgres", func(t *testing.T) { t.Parallel(); test(New(t, pgtest.Database(t))) })
-	t.Run("sqlite", func(t *testing.T) { t.Parallel(); test(New(t, "sqlite:"+filepath.Join(t.TempDir(), "outbox.db"))) })
-	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) { test(New(t, mysqltest.URL(mysqltest.Database(t, f)))) })
-}
-
-// New returns a deployment without tables.
+// New returns a deployment on a database as it is.
 func New(t *testing.T, url string) *Deployment {
 	d := &Deployment{T: t, Binary: programs.Postrider, URL: url, Tables: "postrider_", arrived: map[string][]int{}}
 	var err error
@@ -167,15 +156,7 @@ func (d *Deployment) Run(want int, command string, texts ...string) string {
 
 // Start starts a relay, and waits until it has joined the others and recorded its topics.
 func (d *Deployment) Start(flags string) *programs.Process {
-	before := d.Status().Relays
 	p := programs.Start(d.T, programs.Environment(d.T), d.Binary, append(strings.Fields("relay --http 127.0.0.1:0 "+flags), "--db", d.URL)...)
-	d.Await("the relay has joined", func() bool {
-		s := d.Status()
-		return !slices.ContainsFunc(s.Routes, func(r admin.RouteStatus) bool { return len(r.Shards) < s.Shards }) &&
-			slices.ContainsFunc(s.Relays, func(r admin.RelayStatus) bool {
-				return !slices.ContainsFunc(before, func(old admin.RelayStatus) bool { return old.Owner == r.Owner })
-			})
-	})
 	// Tests also start relays that cannot send, so other reasons for not being ready do not count.
 	readyz := "http://" + p.Said(" http=") + "/readyz"
 	d.Await("the relay has recorded its topics", func() bool {
@@ -185,6 +166,12 @@ func (d *Deployment) Start(flags string) *programs.Process {
 		reasons, err := io.ReadAll(response.Body)
 		d.must(err)
 		return !strings.Contains(string(reasons), "starting")
+	})
+	d.Await("the relay has joined", func() bool {
+		joined := d.number(fmt.Sprintf("SELECT count(*) FROM @member WHERE owner LIKE '%%-%d-%%'", p.ID()))
+		shards := d.number("SELECT value FROM @meta WHERE name = 'shards'")
+		incomplete := d.number(fmt.Sprintf("SELECT count(*) FROM (SELECT route FROM @cursor GROUP BY route HAVING count(*) < %d) AS r", shards))
+		return joined > 0 && incomplete == 0
 	})
 	return p
 }
@@ -299,7 +286,13 @@ func (d *Deployment) Age(column string) {
 }
 
 // Stored returns the number of messages in the message tables.
-func (d *Deployment) Stored() (n int) {
-	d.must(d.SQL.QueryRowContext(d.T.Context(), fmt.Sprintf("SELECT (SELECT count(*) FROM %slog_0) + (SELECT count(*) FROM %[1]slog_1)", d.Tables)).Scan(&n))
+func (d *Deployment) Stored() int {
+	return d.number("SELECT (SELECT count(*) FROM @log_0) + (SELECT count(*) FROM @log_1)")
+}
+
+// number returns the one value of a query. An @ stands for Tables.
+func (d *Deployment) number(query string) (n int) {
+	d.T.Helper()
+	d.must(d.SQL.QueryRowContext(d.T.Context(), strings.ReplaceAll(query, "@", d.Tables)).Scan(&n))
 	return n
 }

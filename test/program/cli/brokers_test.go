@@ -15,7 +15,6 @@ import (
 	"github.com/postrider/postrider/broker/natsbroker"
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/natsserver"
@@ -84,7 +83,7 @@ func TestRelayToBrokers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			to, consumer := start(t)
-			s := newShop(t, pgtest.Database(t))
+			s := openShop(t, migratedPostgres(t))
 			s.enqueue(50)
 			p := s.world().start(t, "relay", "--db", s.db, "--to", to, "--http", "off")
 			var mu sync.Mutex

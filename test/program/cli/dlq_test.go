@@ -11,13 +11,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/broker/sqsbroker"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 )
 
 // Dead letters are listed, stay where they are not picked, and are moved.
 func TestDeadLettersOfSQS(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	dead := s.queue + "-dead"
 	if _, err := s.sqs.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &dead}); err != nil {
 		t.Fatal(err)

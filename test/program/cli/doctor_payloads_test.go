@@ -10,7 +10,7 @@ import (
 
 func TestDoctorFindsPayloadsThatDriversSpoiled(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+		s := openShop(t, db)
 		long := strings.Repeat(canary, 20000/len(canary))
 		for topic, payloads := range map[string][]string{
 			"good":   {``, `null`, `{"a":[1]}`, `"12"`, `"{a"`, `{"a":"` + long + `"}`, `"` + long + `"`},

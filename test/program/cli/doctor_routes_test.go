@@ -2,7 +2,6 @@ package cli_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,7 +16,7 @@ import (
 // What the routes of the settings and of the database say.
 func TestDoctorFindsRoutes(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+		s := openShop(t, db)
 		p, _ := s.relay()
 		s.put(outbox.Message{Topic: "orders", Payload: []byte("x")})
 		s.awaitListed(1, "--state", "sent")
@@ -79,7 +78,7 @@ routes:
 // Consumers that forget before their queue does.
 func TestDoctorFindsForgetfulConsumers(t *testing.T) {
 	t.Parallel()
-	s := newShop(t, "sqlite:"+filepath.Join(t.TempDir(), "shop.db"))
+	s := openShop(t, migratedSQLite(t))
 	for suffix, attributes := range map[string]map[string]string{
 		"-dead": {"MessageRetentionPeriod": "1209600"},
 		"-with": {"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:%s:000000000000:%s-dead","maxReceiveCount":"5"}`, awsemulator.Region, s.queue)},

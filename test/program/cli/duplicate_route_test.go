@@ -7,8 +7,8 @@ import (
 
 // A relay without --route creates a second route. The advice of status undoes that, and loses nothing.
 func TestForgottenRouteFlag(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		relay := func(args ...string) {
 			s.world().run(t, append([]string{"relay", "--once", "--db", db, "--to", "sqs://" + s.queue}, args...)...).wantExit(0)
 		}

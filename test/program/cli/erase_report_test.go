@@ -12,7 +12,7 @@ import (
 // Relays repeat their last errors in each report. Their clocks may be wrong.
 func TestEraseHidesReportedErrors(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+		s := openShop(t, db)
 		s.put(outbox.Message{Topic: "t", Key: "k"})
 		store := s.store()
 		then := time.Now().Add(-5 * time.Hour).In(time.FixedZone("", 3600))

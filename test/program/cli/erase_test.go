@@ -92,7 +92,7 @@ func (s *shop) adminStore() admin.Store {
 }
 
 func TestEraseLeavesNoTrace(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) { eraseUnderRelays(t, newShop(t, db), "auto") })
+	onBoth(t, func(t *testing.T, db string) { eraseUnderRelays(t, openShop(t, db), "auto") })
 }
 
 // The write-ahead log keeps a message as it was enqueued, and the stream does not carry the erasure.
@@ -220,7 +220,7 @@ func eraseUnderRelays(t *testing.T, s *shop, source string) {
 
 func TestEraseSelects(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+		s := openShop(t, db)
 		id := uuid.New()
 		msgs := []outbox.Message{{ID: id, Topic: "a.x", Key: "k", Type: "T", Payload: []byte(marker)}, {Topic: "a.y", Key: "K"}}
 		for range 1200 { // more than one transaction takes
@@ -253,7 +253,7 @@ func TestEraseSelects(t *testing.T) {
 
 func TestEraseSaysWhatTheDatabaseKeeps(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+		s := openShop(t, db)
 		s.put(outbox.Message{Topic: "a", Key: marker}, outbox.Message{Topic: "a", Key: marker})
 		erase := []string{"erase", "--key", marker, "--keys-too", "--yes"}
 		if strings.HasPrefix(db, "sqlite:") {

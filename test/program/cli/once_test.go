@@ -10,8 +10,8 @@ import (
 )
 
 func TestRelayOnce(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		once := func(code int, more ...string) *process {
 			t.Helper()
 			p := s.world().run(t, append([]string{"relay", "--once", "--db", db, "--to", "sqs://" + s.queue, "--lease", "2m", "--retention-sent", "0s"}, more...)...)

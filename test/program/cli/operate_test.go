@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,8 +22,8 @@ import (
 // A message fails; an operator finds it, sees why, mends it, and sends it again.
 // What waits behind it goes on.
 func TestAFailedMessageIsFoundAndRetried(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		p, monitor := s.relayByTopic("on_failure: hold")
 		lost := s.queue + "-absent"
 		id := uuid.Must(uuid.NewV7())
@@ -104,8 +105,8 @@ func TestAFailedMessageIsFoundAndRetried(t *testing.T) {
 }
 
 func TestAHeldKeyIsReleased(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		p, _ := s.relayByTopic("on_failure: hold")
 		s.put(outbox.Message{Topic: s.queue + "-absent", Key: "k"}, outbox.Message{Topic: s.queue, Key: "k", Payload: []byte("follower")})
 		s.awaitListed(1, "--state", "failed")
@@ -124,8 +125,8 @@ func TestAHeldKeyIsReleased(t *testing.T) {
 
 // A paused route sends nothing, through a restart too, until it is resumed.
 func TestPauseAndResume(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		p, monitor := s.relay()
 		s.enqueue(1)
 		s.receive(1)
@@ -159,8 +160,8 @@ func TestPauseAndResume(t *testing.T) {
 }
 
 func TestReplay(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		p, _ := s.relay()
 		s.enqueue(5)
 		s.receive(5)
@@ -190,8 +191,8 @@ func TestReplay(t *testing.T) {
 // What consumers may have forgotten is not replayed, unless forced. The relay that
 // knew how long they remember need not be there any more.
 func TestReplayOfWhatConsumersMayHaveForgotten(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		p, _ := s.relayByTopic("inbox_retention: 1s")
 		s.put(outbox.Message{Topic: s.queue, Payload: []byte("a")}, outbox.Message{Topic: s.queue, Payload: []byte("b")})
 		s.awaitListed(2, "--state", "sent")
@@ -219,8 +220,8 @@ func (s *shop) purge() {
 }
 
 func TestRouteRemove(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		p, monitor := s.relay()
 		await(t, monitor+"/metrics", 200, `postrider_shards_held{route="default"} 4`)
 		if out := s.run("route", "list"); !strings.Contains(out, "default") || !strings.Contains(out, "(4/4)") {
@@ -243,8 +244,8 @@ func TestRouteRemove(t *testing.T) {
 }
 
 func TestOperatorsMistakes(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		for _, tc := range []struct {
 			code  int
 			args  string
@@ -288,7 +289,8 @@ func TestOperatorsMistakes(t *testing.T) {
 }
 
 func TestOperatorWithoutTables(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
+	noFile := func(t testing.TB) string { return "sqlite:" + filepath.Join(t.TempDir(), "shop.db") }
+	on(t, []database{{"postgres", pgtest.Database}, {"sqlite", noFile}}, func(t *testing.T, db string) {
 		problem := "tables are missing"
 		if strings.HasPrefix(db, "sqlite") {
 			problem = "the file does not exist"
@@ -309,7 +311,7 @@ func TestOperatorWithoutTables(t *testing.T) {
 
 // A role that may only read sees everything and changes nothing.
 func TestOperatorWhoMayOnlyLook(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	u, err := url.Parse(s.db)
 	if err != nil {
 		t.Fatal(err)

@@ -2,26 +2,47 @@ package cli_test
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/store/sqlitestore"
+	"github.com/postrider/postrider/test/internal/deployment"
 )
 
-// onBoth runs a test on PostgreSQL and on SQLite.
-func onBoth(t *testing.T, test func(t *testing.T, db string)) {
-	t.Run("postgres", func(t *testing.T) {
-		t.Parallel()
-		test(t, pgtest.Database(t))
-	})
-	t.Run("sqlite", func(t *testing.T) {
-		t.Parallel()
-		test(t, "sqlite:"+filepath.Join(t.TempDir(), "shop.db"))
-	})
+// onBoth runs a test on PostgreSQL and on SQLite, with tables. It is for tests in which the store matters.
+func onBoth(t *testing.T, test func(t *testing.T, db string)) { on(t, both, test) }
+
+// onOne is like onBoth, but uses one of them outside the whole matrix.
+func onOne(t *testing.T, test func(t *testing.T, db string)) {
+	on(t, testsize.OneOf(t.Name(), both...), test)
 }
+
+// database makes a database for a test, and returns its URL.
+type database struct {
+	name   string
+	create func(testing.TB) string
+}
+
+var both = []database{{"postgres", migratedPostgres}, {"sqlite", migratedSQLite}}
+
+func on(t *testing.T, databases []database, test func(t *testing.T, db string)) {
+	t.Parallel()
+	for _, db := range databases {
+		t.Run(db.name, func(t *testing.T) {
+			t.Parallel()
+			test(t, db.create(t))
+		})
+	}
+}
+
+func migratedPostgres(t testing.TB) string { return pgtemplate.Migrated(t, pgstore.Options{}) }
+
+func migratedSQLite(t testing.TB) string { return deployment.MigratedSQLite(t, sqlitestore.Options{}) }
 
 // relayByTopic starts a relay that sends each topic to the queue of its name, by a
 // route with more settings.

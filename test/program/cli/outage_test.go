@@ -58,7 +58,7 @@ routes: [{name: "a`+to+`, {name: "b`+to+`, {name: "c`+to+`]`)
 // An operator who sees only the database learns why messages wait.
 func TestStatusAndListSayWhyMessagesWait(t *testing.T) {
 	t.Parallel()
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	s.enqueue(1)
 	s.world().start(t, "relay", "--db", s.db, "--to", "sqs://missing-queue", "--http", "off")
 	for _, command := range []string{"status", "list"} {

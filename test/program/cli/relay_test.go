@@ -39,7 +39,15 @@ type shop struct {
 	url   *string     // of the queue
 }
 
+// newShop creates the tables in a database, and returns its shop.
 func newShop(t *testing.T, db string) *shop {
+	t.Helper()
+	world{}.run(t, "migrate", "up", "--db", db).wantExit(0)
+	return openShop(t, db)
+}
+
+// openShop returns the shop of a database that has the tables.
+func openShop(t *testing.T, db string) *shop {
 	t.Helper()
 	emulator := awsemulator.Start()
 	t.Cleanup(emulator.Close)
@@ -57,7 +65,6 @@ func newShop(t *testing.T, db string) *shop {
 		t.Fatal(err)
 	}
 	s.url = made.QueueUrl
-	world{}.run(t, "migrate", "up", "--db", s.db).wantExit(0)
 	return s
 }
 
@@ -237,7 +244,7 @@ func testRelay(t *testing.T, db, shown, source string) {
 }
 
 func TestReadyzSaysWhyNot(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	s.proxy.Add(awsproxy.Rule{Fault: awsproxy.AccessDenied()})
 	p, monitor := s.relay()
 	s.enqueue(1)
@@ -267,7 +274,7 @@ func TestReadyzSaysWhyNot(t *testing.T) {
 // A shard whose sequence was set back by hand makes the relay stop there, which is
 // for an operator to hear of: nothing else shows it.
 func TestReadyzNamesTheShardThatStandsStill(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	p, monitor := s.relay()
 	s.enqueue(100)
 	s.receive(100)
@@ -311,7 +318,7 @@ func TestStopRightAfterTheStart(t *testing.T) {
 // A publish that never returns: the first signal stops politely and waits, the
 // second ends at once with 4.
 func TestSecondSignalEndsAtOnce(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	s.proxy.Add(awsproxy.Rule{Target: "SendMessageBatch", Fault: awsproxy.Hang()})
 	p, _ := s.relay("--lease", "10m") // a polite stop would take minutes
 	s.enqueue(1)
@@ -326,7 +333,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 // The answer of the broker is lost and the relay stops meanwhile: whether the
 // message was taken nobody knows, and the exit code says so.
 func TestExitCodeOfAnUnsettledStop(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	s.proxy.Add(awsproxy.Rule{Target: "SendMessageBatch", Fault: awsproxy.Hang()})
 	p, _ := s.relay("--lease", "2s")
 	s.enqueue(1)
@@ -338,7 +345,7 @@ func TestExitCodeOfAnUnsettledStop(t *testing.T) {
 // Nothing can be sent before the queue's address is known, so a stop while the
 // question for it hangs has nothing to confess.
 func TestExitCodeOfAStopBeforeAnythingWasSent(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	s.proxy.Add(awsproxy.Rule{Target: "GetQueueUrl", Fault: awsproxy.Hang()})
 	p, _ := s.relay("--lease", "2s")
 	s.enqueue(1)
@@ -404,7 +411,7 @@ func TestDatabaseRestart(t *testing.T) {
 
 // A file with two routes, each with its own destination.
 func TestRoutesOfAFile(t *testing.T) {
-	s := newShop(t, "sqlite:"+filepath.Join(t.TempDir(), "shop.db"))
+	s := openShop(t, migratedSQLite(t))
 	dir := t.TempDir()
 	write(t, dir, "postrider.yaml", `
 database: `+s.db+`

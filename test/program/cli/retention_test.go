@@ -9,8 +9,8 @@ import (
 
 // Messages that were sent go when their time is over, and the metrics tell.
 func TestSentMessagesAreDeleted(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		relay, monitor := s.relay("--retention-sent", "0s", "--retention-failed", "720h", "--limits-in-flight-messages", "5000", "--lease", "15s")
 		s.enqueue(20)
 		s.receive(20)
@@ -45,8 +45,8 @@ func TestSentMessagesAreDeleted(t *testing.T) {
 
 // What is to be kept is kept, and listed.
 func TestSentMessagesAreKept(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		for _, kept := range []string{"keep", "1h"} {
 			relay, _ := s.relay("--retention-sent", kept, "--lease", "15s")
 			s.enqueue(1)

@@ -16,8 +16,8 @@ import (
 
 // A relay with stdout: takes no message from a route that sends elsewhere. Its advice works.
 func TestStdoutDoesNotJoinARouteThatSendsElsewhere(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		to := "sqs://" + s.queue
 		const longLease = "--lease=1m" // a lease that lapses on a busy machine would repeat messages
 		sender := s.startRelay("--to", to, longLease)
@@ -63,8 +63,8 @@ func TestStdoutDoesNotJoinARouteThatSendsElsewhere(t *testing.T) {
 
 // In whatever order the two start, the relay that prints ends, and the one that sends gets the route.
 func TestStdoutGivesWayToARelayThatSends(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		for _, route := range []string{"later", "together", "frozen"} {
 			printer := s.startRoute(`name: ` + route + `, topics: [` + route + `], to: "stdout:"`)
 			if route != "together" {
@@ -113,8 +113,8 @@ func (s *shop) holdKey(topics string) {
 }
 
 func TestToDoesNotWidenARoute(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		to := "sqs://" + s.queue
 		s.holdKey(`"orders.*"`)
 		s.put(outbox.Message{Topic: "mail", Payload: []byte("mail")})
@@ -156,8 +156,8 @@ func TestToDoesNotWidenARoute(t *testing.T) {
 
 // Each step starts the next relay before it stops the last one, and needs no flag.
 func TestRollingChangesOfARoute(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		to := "sqs://" + s.queue
 		last := s.startRelay("--to", "stdout:")
 		s.awaitServed("default", last)
@@ -205,7 +205,7 @@ func (s *shop) ageRelays() {
 
 func TestStoredDestinationsHaveNoSecrets(t *testing.T) {
 	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+		s := openShop(t, db)
 		receiver := httptest.NewServer(http.NotFoundHandler())
 		defer receiver.Close()
 		const mark = "Hush7"

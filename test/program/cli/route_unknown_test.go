@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres/poll"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -19,8 +18,8 @@ import (
 
 // An older relay may have changed the destination and on_failure, so the record no longer counts.
 func TestStaleRecordOfARouteStopsNoRelay(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		p := s.startRoute(`name: default, topics: ["**"], to: "sqs://` + s.queue + `"`)
 		s.awaitServed("default", p)
 		p.stop()
@@ -36,8 +35,8 @@ func TestStaleRecordOfARouteStopsNoRelay(t *testing.T) {
 
 // Older relays do leave their topics.
 func TestToKeepsWhatAnOlderRelayHasLeft(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		s.holdKey(`"orders.*"`)
 		s.servedByOlderRelay()
 		s.startRelay("--to", "sqs://"+s.queue, "--route", "billing").wantRefusal("all topics instead of orders.*")
@@ -46,8 +45,8 @@ func TestToKeepsWhatAnOlderRelayHasLeft(t *testing.T) {
 
 // A relay in a Go program records what it knows.
 func TestRoutesOfAGoProgram(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		route := func(name, to string) relay.Route {
 			return relay.Route{Name: name, Topics: []string{"**"}, Publisher: load.NewCounter(0), To: to}
 		}
@@ -101,7 +100,7 @@ func (s *shop) store() relay.Store {
 // The grants of earlier versions suffice to record a route. With fewer, the relay still starts.
 func TestRouteIsRecordedWithOlderGrants(t *testing.T) {
 	t.Parallel()
-	s := newShop(t, pgtest.Database(t))
+	s := openShop(t, migratedPostgres(t))
 	u, err := url.Parse(s.db)
 	if err != nil {
 		t.Fatal(err)

@@ -37,7 +37,6 @@ func newScheduled(d *deployment.Deployment) *scheduled {
 	}))
 	d.T.Cleanup(receiver.Close)
 	s.to = receiver.URL + "/#signed=false&allow=127.0.0.1"
-	d.Run(0, "migrate up")
 	return s
 }
 
@@ -111,7 +110,7 @@ func TestAScheduleOfTheFile(t *testing.T) {
 
 func TestAScheduleOutlastsTheRenameOfItsRoute(t *testing.T) {
 	t.Parallel()
-	s := newScheduled(deployment.New(t, "sqlite:"+filepath.Join(t.TempDir(), "shop.db")))
+	s := newScheduled(deployment.New(t, migratedSQLite(t)))
 	s.Run(0, "relay --once"+s.yearly(0))
 	s.route = "name: chores, continue: jobs"
 	s.Run(0, "relay --once"+s.yearly(0))

@@ -1,7 +1,6 @@
 package cli_test
 
 import (
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,7 +13,7 @@ import (
 
 // A topic by its name and one by its ARN, each with the queue behind it.
 func TestTopics(t *testing.T) {
-	s := newShop(t, "sqlite:"+filepath.Join(t.TempDir(), "shop.db"))
+	s := openShop(t, migratedSQLite(t))
 	topics := sns.NewFromConfig(awsemulator.Config(s.proxy.URL))
 	named, other := s.queue+"-named", s.queue+"-orders"
 	var arn string

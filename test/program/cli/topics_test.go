@@ -11,8 +11,8 @@ import (
 )
 
 func TestStatusBeforeTheFirstRelay(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		s.put(outbox.Message{Topic: "orders"}, outbox.Message{Topic: "mail"}, outbox.Message{Topic: "mail"})
 		status := s.run("status")
 		if !strings.Contains(status, "\n\nERROR: no relay has run yet: start a relay, or a worker with handlers\n    postrider relay --") || !strings.Contains(status, "3 messages with the topics mail, orders") || strings.Contains(status, "no route subscribes") {
@@ -24,8 +24,8 @@ func TestStatusBeforeTheFirstRelay(t *testing.T) {
 }
 
 func TestListCountsMessagesWithoutARoute(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		s.put(outbox.Message{Topic: "orders"}, outbox.Message{Topic: "mail"}, outbox.Message{Topic: "mail"})
 		for args, want := range map[string]string{
 			"":                             "\nunrouted: no route will send the message",
@@ -46,8 +46,8 @@ func TestListCountsMessagesWithoutARoute(t *testing.T) {
 
 // A route that takes a new topic does not send what it has passed, and says so once.
 func TestTopicsAddedToARoute(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
+	onOne(t, func(t *testing.T, db string) {
+		s := openShop(t, db)
 		relay := func(topics string) *process {
 			file := write(t, t.TempDir(), "p.yaml", `{routes: [{name: shop, topics: [`+topics+`], to: "sqs://`+s.queue+`"}]}`)
 			p := s.world().start(t, "relay", "--db", db, "--config", file, "--http", "off")

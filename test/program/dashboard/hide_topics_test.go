@@ -18,7 +18,6 @@ func TestPayloadsStayHiddenAfterATopicChange(t *testing.T) {
 		enqueue := func(key, topic string) {
 			d.Enqueue(1, outbox.Message{Key: key, Headers: map[string]string{"iban": "DE89-3704"}}, topic)
 		}
-		d.Run(0, "migrate up --shards 2")
 		enqueue("before-start", "payouts")
 		d.RouteSettings = ", start: now"
 		relay := d.Start(flags + d.Config("payouts: payouts"))

@@ -3,8 +3,9 @@ package delivery
 import (
 	"testing"
 
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/deployment"
 )
 
@@ -31,14 +32,13 @@ func expectDiscardHolds(d *deployment.Deployment, discarded int) {
 }
 
 func TestLaterRoutesDoNotSendDiscardedMessages(t *testing.T) {
-	each(t, func(d *deployment.Deployment) { expectDiscardHolds(d, discardSome(d)) })
+	deployment.Each(t, func(d *deployment.Deployment) { expectDiscardHolds(d, discardSome(d)) })
 }
 
 func TestADiscardOfUnroutedMessagesOutlastsAReshard(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	d := deployment.New(t, pgtest.Database(t))
-	d.Run(0, "migrate up --shards 2")
+	d := deployment.New(t, pgtemplate.Migrated(t, pgstore.Options{Shards: 2}))
 	discarded := discardSome(d)
 	d.Run(0, "reshard --shards 8 --yes")
 	expectDiscardHolds(d, discarded)
@@ -46,8 +46,7 @@ func TestADiscardOfUnroutedMessagesOutlastsAReshard(t *testing.T) {
 
 func TestADiscardSparesNewMessagesThatGetTheSameNumbers(t *testing.T) {
 	t.Parallel()
-	d := deployment.New(t, pgtest.Database(t))
-	d.Run(0, "migrate up --shards 1")
+	d := deployment.New(t, pgtemplate.Migrated(t, pgstore.Options{Shards: 1}))
 	d.Enqueue(2*n, plain, "sms")
 	d.Run(0, once+d.Config("notify: mail"))
 	d.Run(0, "discard --state unrouted --topic sms --yes")

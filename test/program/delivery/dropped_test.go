@@ -3,14 +3,12 @@ package delivery
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
 )
@@ -19,7 +17,7 @@ import (
 const longLease = "--lease 10m "
 
 func TestARemovedTopicBlocksNoKey(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		d.RouteSettings = ", retry: {initial: 1h}, on_failure: release"
 		wide := longLease + d.Config("notify: mail, sms")
 		d.Answer(func(m outbox.Message) int {
@@ -49,17 +47,9 @@ func TestARemovedTopicBlocksNoKey(t *testing.T) {
 	})
 }
 
-// onSQLite is for variants that wait for a grace period. Only `make soak` runs them on all databases.
+// onSQLite is for variants that wait for a grace period. Only the whole matrix runs them on all databases.
 func onSQLite(t *testing.T, test func(*deployment.Deployment)) {
-	if testsize.Full() {
-		each(t, test)
-		return
-	}
-	testsize.Slow(t)
-	t.Parallel()
-	d := deployment.New(t, "sqlite:"+filepath.Join(t.TempDir(), "outbox.db"))
-	d.Run(0, "migrate up --shards 2")
-	test(d)
+	deployment.OneOf(t, []deployment.Store{deployment.SQLite}, test)
 }
 
 // advice returns the only command of this kind that status prints for these messages, without its database.
@@ -106,7 +96,7 @@ func dropOnNotify(d *deployment.Deployment, startsNow bool) (after string) {
 
 func TestAdviceAfterMovingATopic(t *testing.T) {
 	t.Parallel()
-	for startsNow, on := range map[bool]func(*testing.T, func(*deployment.Deployment)){true: each, false: onSQLite} {
+	for startsNow, on := range map[bool]func(*testing.T, func(*deployment.Deployment)){true: deployment.One, false: onSQLite} {
 		t.Run(fmt.Sprint("starts now: ", startsNow), func(t *testing.T) {
 			on(t, func(d *deployment.Deployment) {
 				after := dropOnNotify(d, startsNow)

@@ -31,7 +31,7 @@ func awaitReport(d *deployment.Deployment, has func(storage.Backlog) bool) {
 }
 
 func TestFairnessBesideAHotKey(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		neighbour := d.SlowNeighbour()
 		d.Commit(deployment.Messages(noisy, backlog, 1))
 		d.Commit(deployment.Messages(quiet, 20, 20))
@@ -47,7 +47,7 @@ func TestFairnessBesideAHotKey(t *testing.T) {
 }
 
 func TestFairnessBesideATenant(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		neighbour := d.SlowNeighbour()
 		others := deployment.Messages(quiet, 20, 20)
 		for _, m := range others {
@@ -65,7 +65,7 @@ func TestFairnessBesideATenant(t *testing.T) {
 }
 
 func TestFairnessBesideRefusedMessages(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		d.Answer(func(m outbox.Message) int {
 			switch {
 			case m.Topic == quiet:
@@ -86,7 +86,7 @@ func TestFairnessBesideRefusedMessages(t *testing.T) {
 
 // Live messages pass a replay, also one that needs a second attempt.
 func TestFairnessBesideAReplay(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		d.Commit(deployment.Messages(noisy, backlog, backlog))
 		d.Run(0, once+d.Config("hook: noisy, quiet"))
 		d.Run(0, "replay --route hook --topic noisy --yes")

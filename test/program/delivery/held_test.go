@@ -12,7 +12,7 @@ import (
 // A key has two poison messages. The operator repairs and retries the first, and discards the second.
 func TestBacklogBehindFailedMessages(t *testing.T) {
 	const half = 5_000
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		var repaired atomic.Bool
 		d.Answer(func(m outbox.Message) int {
 			if m.Topic == "hopeless" || m.Type == "broken" && !repaired.Load() {

@@ -23,13 +23,6 @@ var plain outbox.Message
 // once sends what is due, and then deletes what is old.
 const once = "relay --once "
 
-func each(t *testing.T, test func(*deployment.Deployment)) {
-	deployment.Each(t, func(d *deployment.Deployment) {
-		d.Run(0, "migrate up --shards 2")
-		test(d)
-	})
-}
-
 func expect(d *deployment.Deployment, what string, got, want int) {
 	d.T.Helper()
 	if got != want {

@@ -10,8 +10,7 @@ import (
 )
 
 func TestRetrySaysOnlyWhatIsKnownAboutLaterMessages(t *testing.T) {
-	deployment.Each(t, func(d *deployment.Deployment) {
-		d.Run(0, "migrate up --shards 2")
+	deployment.One(t, func(d *deployment.Deployment) {
 		d.Answer(func(m outbox.Message) int {
 			if m.Type == "bad" {
 				return http.StatusUnprocessableEntity

@@ -20,7 +20,7 @@ func printer(d *deployment.Deployment, settings string) string {
 }
 
 func TestPrintedTopicsPassTheCheckAndStay(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		sender := once + "--retention-sent 0s " + d.Config("notify: mail")
 		d.Enqueue(n, plain, "mail", "metrics")
 		d.Run(0, sender)
@@ -37,7 +37,7 @@ func TestPrintedTopicsPassTheCheckAndStay(t *testing.T) {
 }
 
 func TestDeletePrintedCoversOnlyTheNamedTopics(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		sender := once + "--retention-sent 0s " + d.Config("notify: mail")
 		deleting := printer(d, "topics: [metrics], delete_printed: true")
 		d.Enqueue(n, plain, "metrics", "typo")

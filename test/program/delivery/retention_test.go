@@ -13,7 +13,7 @@ import (
 const debug = once + "--route debug --to stdout:"
 
 func TestUnroutedMessagesWaitForAnOperator(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		d.Enqueue(n, plain, "mail", "sms", "typo")
 		d.Run(0, once+d.Config("notify: mail"))
 		d.Age("created_at")
@@ -44,7 +44,7 @@ func TestUnroutedMessagesWaitForAnOperator(t *testing.T) {
 }
 
 func TestUnroutedMessagesKeepTheirTimes(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		d.Enqueue(10, outbox.Message{NotBefore: time.Now().Add(time.Hour)}, "sms")
 		d.Enqueue(10, outbox.Message{Expires: time.Now().Add(time.Hour)}, "sms")
 		d.Age("expires")
@@ -58,7 +58,7 @@ func TestUnroutedMessagesKeepTheirTimes(t *testing.T) {
 }
 
 func TestRemovingARouteStrandsOnlyWhatItHasNotSent(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		d.Enqueue(3, outbox.Message{NotBefore: time.Now().Add(time.Hour)}, "sms")
 		d.Run(0, once+"--retention-sent 0s "+d.Config("notify: mail", "texts: sms"))
 		d.Enqueue(n, plain, "sms")
@@ -73,7 +73,7 @@ func TestRemovingARouteStrandsOnlyWhatItHasNotSent(t *testing.T) {
 
 // The removal deletes the parked rows first. Without them, the messages must not look sent to a cleaner.
 func TestAnInterruptedRemovalLosesNothing(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		d.Enqueue(n, outbox.Message{NotBefore: time.Now().Add(time.Hour)}, "sms")
 		d.Run(0, once+d.Config("notify: mail", "texts: sms"))
 		switch {
@@ -93,7 +93,7 @@ func TestAnInterruptedRemovalLosesNothing(t *testing.T) {
 }
 
 func TestADefaultDoesNotShortenTheRetention(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		production := once + d.Config("notify: mail")
 		for _, end := range []string{production, debug + " --retention-sent 24h"} {
 			d.Enqueue(n, plain, "mail")
@@ -109,7 +109,7 @@ func TestADefaultDoesNotShortenTheRetention(t *testing.T) {
 }
 
 func TestRetentionOfLateMessagesBeginsWhenTheyAreSent(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		run := once + d.Config("notify: reminder, backlog, prompt")
 		d.Enqueue(n, plain, "prompt")
 		d.Enqueue(n, outbox.Message{NotBefore: time.Now().Add(48*time.Hour - time.Minute)}, "reminder")

@@ -8,14 +8,16 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/deployment"
 )
 
 func TestAddingATopic(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.Each(t, func(d *deployment.Deployment) {
 		old := d.Start("--retention-sent 0s " + d.Config("notify: mail"))
 		next := d.Start("--retention-sent 0s " + d.Config("notify: mail, sms"))
 		d.Enqueue(n, plain, "sms", "mail")
@@ -41,7 +43,7 @@ func TestTheHolderLearnsOfATopicBeforeItsMessages(t *testing.T) {
 		d.AwaitInOrder("notify", "mail", "sms")
 		next.Stop()
 	}
-	each(t, func(d *deployment.Deployment) { test(d, "", func() {}) })
+	deployment.Each(t, func(d *deployment.Deployment) { test(d, "", func() {}) })
 	t.Run("stream", func(t *testing.T) {
 		testsize.Slow(t)
 		d := deployment.New(t, pgtest.Server(t, "wal_level=logical").URL("postgres"))
@@ -57,7 +59,7 @@ func TestTheHolderLearnsOfATopicBeforeItsMessages(t *testing.T) {
 }
 
 func TestANewTopicIsPendingBeforeAnyLeaseReadsIt(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		old := d.Start("--lease 10m " + d.Config("notify: mail"))
 		old.Kill()
 		d.Run(0, once+d.Config("notify: mail, sms"))
@@ -70,7 +72,7 @@ func TestANewTopicIsPendingBeforeAnyLeaseReadsIt(t *testing.T) {
 }
 
 func TestSwappingATopic(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		old, next := d.Start(d.Config("notify: sms")), d.Start(d.Config("notify: push"))
 		d.Enqueue(n, plain, "sms")
 		d.Enqueue(n, plain, "push")
@@ -82,7 +84,7 @@ func TestSwappingATopic(t *testing.T) {
 }
 
 func TestRemovingATopic(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		const flags = "--lease 2s --retention-sent 0s --retention-failed 0s "
 		wide := flags + d.Config("notify: mail, sms", "audit: sms")
 		d.Run(0, once+wide)
@@ -109,7 +111,7 @@ func TestRemovingATopic(t *testing.T) {
 }
 
 func TestStatesSurviveANewTopic(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		d.Enqueue(n, plain, "mail", "sms")
 		d.Run(0, once+d.Config("notify: mail", "audit: sms"))
 		wide := once + d.Config("notify: mail, sms", "audit: sms")
@@ -132,7 +134,7 @@ func TestStatesSurviveANewTopic(t *testing.T) {
 
 // A relay of v0.3.0 takes a shard over, and writes only the columns that it knows.
 func TestAnOlderRelaySkipsAnOwedTopic(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		run := once + "--retention-sent 0s " + d.Config("notify: mail, sms", "audit: sms")
 		d.Enqueue(n, plain, "sms")
 		d.Run(0, once+d.Config("notify: mail, sms", "audit: sms"))
@@ -155,7 +157,7 @@ func TestAnOlderRelaySkipsAnOwedTopic(t *testing.T) {
 }
 
 func TestUnknownMessagesOfAnOlderRelay(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		run := once + d.Config("notify: mail")
 		d.Enqueue(n, plain, "mail")
 		d.Run(0, run)
@@ -172,7 +174,7 @@ func TestUnknownMessagesOfAnOlderRelay(t *testing.T) {
 }
 
 func TestMovingATopicOffAPausedRoute(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	deployment.One(t, func(d *deployment.Deployment) {
 		before := once + "--lease 2s " + d.Config("notify: mail, sms")
 		d.Enqueue(n, plain, "sms")
 		d.Enqueue(3, outbox.Message{NotBefore: time.Now().Add(time.Hour)}, "sms")
@@ -202,8 +204,7 @@ func TestMovingATopicOffAPausedRoute(t *testing.T) {
 func TestAnAdoptedRouteClaimsNoOtherTopics(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	d := deployment.New(t, pgtest.Database(t))
-	d.Run(0, "migrate up --shards 2")
+	d := deployment.New(t, pgtemplate.Migrated(t, pgstore.Options{Shards: 2}))
 	d.Enqueue(n, plain, "typo")
 	d.Exec("CREATE TABLE events (id bigserial PRIMARY KEY, topic text NOT NULL, payload jsonb NOT NULL, published_at timestamptz)")
 	d.Run(0, "adopt --table events --route legacy --yes")
