@@ -48,7 +48,7 @@ func TestRolesOfRelayAndOperatorSuffice(t *testing.T) {
 		conformance.Receipts[*sql.Tx],
 	}
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
-		for _, suite := range suites[:testsize.Pick(1, len(suites))] {
+		for _, suite := range suites[:testsize.PickWide(1, len(suites))] {
 			suite(t, func(t testing.TB, shards int) conformance.Harness[*sql.Tx] {
 				s := emptyShop(t, f)
 				h := harness(t, s.config, shards)

@@ -39,7 +39,7 @@ func onEach(t *testing.T, test func(t *testing.T, open func() *Service)) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "MySQL" {
-				testsize.Soak(t) // MariaDB runs the same statements
+				testsize.Matrix(t) // MariaDB runs the same statements
 			}
 			where, err := config.ParseDatabase(url(t))
 			if err != nil {

@@ -37,7 +37,7 @@ func onEach(t *testing.T, test func(t *testing.T, a, b *inboxdb.DB)) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "MySQL" {
-				testsize.Soak(t) // MariaDB runs the same statements
+				testsize.Matrix(t) // MariaDB runs the same statements
 			}
 			where, err := config.ParseDatabase(url(t))
 			if err != nil {

@@ -64,6 +64,14 @@ func Sample[T any](all []T, chosen ...T) []T {
 	return chosen
 }
 
+// PickWide is like Pick, but for a number of databases, drivers or the like: it returns all if Wide is true.
+func PickWide(sample, all int) int {
+	if Wide() {
+		return all
+	}
+	return sample
+}
+
 // OneOf returns all if Wide is true, and otherwise the one that the name selects. Pass the test's name: then the tests
 // are spread over the choices, and each gets the same one in every run and commit.
 func OneOf[T any](name string, all ...T) []T {

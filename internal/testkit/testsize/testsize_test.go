@@ -49,6 +49,9 @@ func TestTheWholeMatrixRunsInMatrixAndSoak(t *testing.T) {
 		if got := Sample(all, "sqlite"); !slices.Equal(got, want) {
 			t.Errorf("size %q: the sample is %q", size, got)
 		}
+		if got := PickWide(1, len(all)); got != len(want) {
+			t.Errorf("size %q: PickWide gives %d", size, got)
+		}
 		s := &skipper{TB: t}
 		if Matrix(s); s.skipped != (len(want) < len(all)) {
 			t.Errorf("size %q: skipped is %t", size, s.skipped)

@@ -28,11 +28,11 @@ type idleOutbox struct {
 	shards int
 }
 
-// onAllDatabases adds MariaDB to onEachDatabase, and at full size every flavor of MySQL.
+// onAllDatabases adds MariaDB to onEachDatabase, and in the whole matrix every flavor of MySQL.
 func onAllDatabases(t *testing.T, test func(t *testing.T, db string)) {
 	testsize.Slow(t)
 	onEachDatabase(t, test)
-	for _, f := range []mysqltest.Flavor{mysqltest.MariaDB, mysqltest.MySQL8, mysqltest.MySQL9}[:testsize.Pick(1, 3)] {
+	for _, f := range []mysqltest.Flavor{mysqltest.MariaDB, mysqltest.MySQL8, mysqltest.MySQL9}[:testsize.PickWide(1, 3)] {
 		t.Run(string(f), func(t *testing.T) { test(t, mysqltest.URL(mysqltest.Database(t, f))) })
 	}
 }

@@ -20,7 +20,7 @@ import (
 // The server is killed after it was sent messages, and before its confirms come; or it
 // stops in order then.
 func TestServerEndsBetweenPublishAndConfirm(t *testing.T) {
-	for _, name := range []string{"killed", "stopped"}[:testsize.Pick(1, 2)] {
+	for _, name := range []string{"killed", "stopped"}[:testsize.PickWide(1, 2)] {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := ownRig(t)

@@ -16,7 +16,7 @@ import (
 
 // It waits for several leases. The language does not matter, because the child decides what runs.
 func TestLongCallsInUpgradesAndRollbacks(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	t.Parallel()
 	runVariants(t, []variant{{node, inTransaction}, {node, call}}, func(t *testing.T, v variant) {
 		t.Run("upgrade", func(t *testing.T) { testMixedReleases(t, v, programs.LatestRelease, thisCheckout) })

@@ -103,7 +103,7 @@ func TestFailoverFreesBusySlots(t *testing.T) {
 }
 
 func TestFailoverFreesBusySlotsUnderDatabaseSQL(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	each(t, inGoWithSQL, func(t *testing.T, v variant) { testFailover(t, v, description{SQL: true}) })
 }
 
@@ -183,7 +183,7 @@ func TestDeadIdleConnectionsAreReplacedTogether(t *testing.T) {
 }
 
 func TestDeadIdleConnectionsOnMariaDB(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	each(t, withTransaction.except("Go does not find them on MySQL", golang), func(t *testing.T, v variant) {
 		testDeadIdleConnections(t, v, v.mysql(t, mysqltest.Server(t, mysqltest.MariaDB).Database(t)), description{})
 	})

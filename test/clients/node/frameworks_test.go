@@ -22,7 +22,7 @@ func TestTheGuidesForFrameworksInstallThisVersion(t *testing.T) {
 }
 
 func TestTheGuideForNestJS(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	scripts := codeBlocks(t, "nestjs.md", "sh")
 	migrate, build, run := scripts[1], scripts[2], "exec "+scripts[3]
 	app := newWebApp(t, "nest", "nestjs.md")
@@ -35,7 +35,7 @@ func TestTheGuideForNestJS(t *testing.T) {
 }
 
 func TestTheGuideForNuxt(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	scripts := codeBlocks(t, "nuxt.md", "sh")
 	migrate, build, run := scripts[1], scripts[2], "exec "+scripts[3]
 	app := newWebApp(t, "nuxt", "nuxt.md")

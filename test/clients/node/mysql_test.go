@@ -22,6 +22,6 @@ func TestThePackageOnMySQL(t *testing.T) {
 			shell(t, dir, `exec node --test-reporter=spec mysql.test.js`, env, "VECTORS="+absolute(t, "../../../clients/vectors.json"))
 		})
 		shell(t, dir, `exec node --test-reporter=spec batches.test.js`, "BATCHES_URL="+mysqltest.URL(mysqltest.Database(t, f)),
-			"MARIADB="+fmt.Sprint(f == mysqltest.MariaDB), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath())
+			"MARIADB="+fmt.Sprint(f == mysqltest.MariaDB), "FULL="+fmt.Sprint(testsize.Wide()), binaryOnPath())
 	})
 }

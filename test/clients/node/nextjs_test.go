@@ -24,7 +24,7 @@ var nextFixtures = map[string]string{
 }
 
 func TestTheGuideForNextJS(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	scripts := codeBlocks(t, "nextjs.md", "sh")
 	migrate, build, run := scripts[1], scripts[2], "exec "+scripts[3]
 	app := newWebApp(t, "next", "nextjs.md", "NEXT_TELEMETRY_DISABLED=1")

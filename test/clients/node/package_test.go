@@ -147,7 +147,7 @@ func TestThePackageWithEachDriver(t *testing.T) {
 		// --liftoff-only saves the seconds that V8 would spend optimizing PGlite.
 		shell(t, dir, `exec node --liftoff-only --test-reporter=spec all.js`, "DATABASE_URL="+application, "POOLER_URL="+pgbouncer.New(t, application).URL(),
 			"ADMIN_URL="+pgtest.Database(t), "BATCHES_URL="+pgtest.Database(t), "ORDER_URL="+pgtemplate.Migrated(t, pgstore.Options{Shards: 1}),
-			"REDIS_URL="+redisserver.ForTest(t, redisserver.Options{}).URL(), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath(),
+			"REDIS_URL="+redisserver.ForTest(t, redisserver.Options{}).URL(), "FULL="+fmt.Sprint(testsize.Wide()), binaryOnPath(),
 			"OTHER_SCHEMA="+otherSchema, "VECTORS="+absolute(t, "../../../clients/vectors.json"))
 
 		const asJSON, asText, asBytes = "application/json", "text/plain; charset=utf-8", "application/octet-stream"

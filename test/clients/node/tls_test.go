@@ -26,7 +26,7 @@ func TestTheWorkerVerifiesTheServer(t *testing.T) {
 		}
 		as := func(user string) string { return u.Scheme + "://" + user + "@" + u.Host + u.Path }
 		shell(t, installedProject(t), script, append(env, "DATABASE_URL="+as(certs.TLSRole), "CERTIFICATE_URL="+as(certs.ClientName),
-			"FILES="+string(paths), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath())...)
+			"FILES="+string(paths), "FULL="+fmt.Sprint(testsize.Wide()), binaryOnPath())...)
 	}
 	const inNode = `case $DATABASE_URL in postgres*) ../node_modules/.bin/prisma generate; esac; exec node --test-reporter=spec tls.test.js`
 	t.Run("PostgreSQL", func(t *testing.T) {
@@ -34,7 +34,7 @@ func TestTheWorkerVerifiesTheServer(t *testing.T) {
 		run(t, server.URL("postgres"), files, inNode)
 	})
 	t.Run("Bun", func(t *testing.T) {
-		testsize.Soak(t)
+		testsize.Matrix(t)
 		server, files := certs.Postgres(t)
 		run(t, server.URL("postgres"), files, `postrider migrate up --database "$DATABASE_URL"; for bun in "$MODULES"/@oven/*/bin/bun; do exec "$bun" bun-tls.js; done`,
 			"MODULES="+npm.Modules(t, "testdata/bun"), "DO_NOT_TRACK=1")

@@ -11,7 +11,7 @@ import (
 func TestMigrateCompletesAnUpgrade(t *testing.T) {
 	dir := installedProject(t)
 	ways := map[string]upgrade.Transactions{"pg": upgrade.OwnTransactions, "a Knex migration": upgrade.CallersTransaction}
-	if testsize.Full() {
+	if testsize.Wide() {
 		shell(t, dir, `../node_modules/.bin/prisma generate`)
 		ways["a TypeORM migration"] = upgrade.CallersTransaction
 		for _, driver := range postgresDrivers {

@@ -73,7 +73,7 @@ func TestAbandonedHandlersWithEachDriver(t *testing.T) {
 	}
 	// These stand for a visible connection, a pool without a listener for errors, and a hidden connection.
 	only := "drizzle-pg,kysely,knex"
-	if testsize.Full() {
+	if testsize.Wide() {
 		only = ""
 	}
 	t.Run("the relay terminates the session", func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestSchemaTools(t *testing.T) {
 	testsize.Slow(t)
 	dir := installedProject(t)
 	runOn(t, dir, "diffs.test.js", pgtest.Database(t))
-	if !testsize.Full() {
+	if !testsize.Wide() {
 		return
 	}
 	const configure = `ln -s ../../../node_modules/.bin/drizzle-kit node_modules/.bin/
@@ -124,7 +124,7 @@ func TestHandlersThatLeaveACursorOpen(t *testing.T) {
 	dir := installedProject(t)
 	// These stand for a lent connection, a stream that emits errors, an ORM's connection, and a hidden one.
 	only := "pg-cursor,pg COPY TO,Drizzle,postgres.js 3 cursor"
-	if testsize.Full() {
+	if testsize.Wide() {
 		only = ""
 	}
 	t.Run("PostgreSQL", func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestStoredErrorsOfEachLibrary(t *testing.T) {
 }
 
 func TestBunSQL(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	_, application, relay := leastRoles(t) // Bun refuses the cheap password hash of the server's superuser
 	shell(t, installedProject(t), `for bun in "$MODULES"/@oven/*/bin/bun; do exec "$bun" bun.js; done`,
 		"MODULES="+npm.Modules(t, "testdata/bun"), "DO_NOT_TRACK=1", "DATABASE_URL="+application, "RELAY_URL="+relay, binaryOnPath())

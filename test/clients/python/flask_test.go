@@ -46,7 +46,7 @@ func onEachDatabase(t *testing.T, module string, onMySQL bool) {
 func TestAmbientSessions(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	onEachDatabase(t, "test_flask", testsize.Full())
+	onEachDatabase(t, "test_flask", testsize.Wide())
 }
 
 // The package does not take these sessions as a transaction, but must leave them working.

@@ -117,7 +117,7 @@ func TestAlembic(t *testing.T) {
 			t.Error(out)
 		}
 	}
-	for _, driver := range []string{"asyncpg", "psycopg", "psycopg2"}[:testsize.Pick(1, 3)] {
+	for _, driver := range []string{"asyncpg", "psycopg", "psycopg2"}[:testsize.PickWide(1, 3)] {
 		t.Run(driver, func(t *testing.T) { check(t, pgtest.Database(t), "postgresql+"+driver) })
 	}
 	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {

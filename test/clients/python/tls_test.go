@@ -84,7 +84,7 @@ func TestDjangoWithMySQLsOwnCertificates(t *testing.T) {
 			attempt{dict{"ssl_ca": ca, "ssl_verify_cert": true}, both},
 			attempt{dict{"ssl_ca": otherCA, "ssl_verify_cert": true}, neither})
 	})
-	if !testsize.Full() { // PyPI has no wheel of mysqlclient for Linux. test_migrate.py checks its URLs
+	if !testsize.Wide() { // PyPI has no wheel of mysqlclient for Linux. test_migrate.py checks its URLs
 		return
 	}
 	t.Run("mysqlclient", func(t *testing.T) {

@@ -182,11 +182,11 @@ func TestInstallForSeveralPlatforms(t *testing.T) {
 	})
 }
 
-// repository returns the URL of a git repository with the clients. Except at full size, its cmd/postrider
+// repository returns the URL of a git repository with the clients. Outside the whole matrix, its cmd/postrider
 // only starts the binary that is built already.
 func repository(t *testing.T) string {
 	p := project{t, t.TempDir(), []string{"GIT_CONFIG_GLOBAL=" + os.DevNull, "ROOT=" + must(filepath.Abs(root))}}
-	if testsize.Full() {
+	if testsize.Wide() {
 		p.sh("", `git init -q; git --work-tree "$ROOT" add --all`)
 	} else {
 		p.write("go.mod", "module example.com/launcher\n\ngo 1.21\n")
@@ -252,7 +252,7 @@ func TestInstallFromGit(t *testing.T) {
 			p.run(true, "built for "+platform, p.file(".venv/bin/python"), "-c", contents, p.file("clone/bin/packages/"+wheel))
 		}
 	})
-	if !testsize.Full() {
+	if !testsize.Wide() {
 		return // the next test compiles the TypeScript sources again
 	}
 	t.Run("npm installs what a clone has built", func(t *testing.T) {

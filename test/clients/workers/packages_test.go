@@ -65,7 +65,7 @@ func (p project) file(pattern string) string {
 // slimPackages returns a directory with both packages in slim/.
 func slimPackages(t *testing.T) project {
 	p := project{t: t, dir: t.TempDir()}
-	if testsize.Full() {
+	if testsize.Wide() {
 		p.run(true, "-slim.tgz", "python3", must(filepath.Abs("../../../scripts/packages.py")), "slim", ".")
 		return p
 	}

@@ -60,7 +60,7 @@ var brokers = map[string]func(t *testing.T, log *brokertest.Log) (outbox.Publish
 		return p, c
 	},
 	// Apache Kafka takes longer to start than the short outage lasts.
-	"kafka": other([]string{"kfake", "kafka"}[testsize.Pick(0, 1)], kafkabroker.OpenPublisher, kafkabroker.OpenConsumer, func(log *brokertest.Log) kafkabroker.ConsumerConfig {
+	"kafka": other([]string{"kfake", "kafka"}[testsize.PickWide(0, 1)], kafkabroker.OpenPublisher, kafkabroker.OpenConsumer, func(log *brokertest.Log) kafkabroker.ConsumerConfig {
 		return kafkabroker.ConsumerConfig{MaxDeliveries: 1, Logger: log.Logger()}
 	}),
 	"nats": other("nats", natsbroker.OpenPublisher, natsbroker.OpenConsumer, func(log *brokertest.Log) natsbroker.ConsumerConfig {

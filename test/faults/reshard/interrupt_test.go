@@ -76,9 +76,9 @@ func without(lines, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(others, line) })
 }
 
-// somePaths returns a path that chooses the table itself, and one that calls the function. At full size it returns more.
+// somePaths returns a path that chooses the table itself, and one that calls the function. The whole matrix has more.
 func (s *shop) somePaths() []path {
-	if testsize.Full() {
+	if testsize.Wide() {
 		return s.paths()
 	}
 	return []path{s.pgxPath("released Go", severalKeys, "orders", insertAsReleased), s.functionPath()}

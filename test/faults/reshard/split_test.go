@@ -10,7 +10,7 @@ func TestSplitsWhileEveryPathWrites(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	paths := append(s.paths(), s.packagePaths()...)
-	if testsize.Full() {
+	if testsize.Wide() {
 		paths = append(paths, s.releasedBinaryPath())
 	}
 	s.park()

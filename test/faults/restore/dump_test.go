@@ -45,7 +45,7 @@ func documented(t *testing.T) string {
 // cluster's ids have come to where the old one's were.
 func TestDumpIntoAFreshCluster(t *testing.T) {
 	names := []string{"as it is told", "data only", "clean", "plain", "schema", "custom", "directory"}
-	for _, name := range names[:testsize.Pick(3, len(names))] {
+	for _, name := range names[:testsize.PickWide(3, len(names))] {
 		commands := dumps[name]
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -95,7 +95,7 @@ func (s *shop) restore(from *shop, commands string) {
 // old server for a while. What the dump holds as sent is not sent again, and
 // everything else that it holds is. The old relay does no harm.
 func TestDumpUnderLoad(t *testing.T) {
-	for _, name := range []string{"plain", "custom"}[:testsize.Pick(1, 2)] {
+	for _, name := range []string{"plain", "custom"}[:testsize.PickWide(1, 2)] {
 		commands := dumps[name]
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

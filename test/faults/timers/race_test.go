@@ -53,7 +53,7 @@ func TestTimersRaceKilledRelays(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		mysql := func(t *testing.T) string { return mysqltest.URL(mysqltest.Database(t, f)) }
 		run(t, "repeatable read", mysql, mysqlstore.SQL{}, sql.LevelRepeatableRead)
-		if testsize.Full() {
+		if testsize.Wide() {
 			run(t, "read committed", mysql, mysqlstore.SQL{}, sql.LevelReadCommitted)
 		}
 	})

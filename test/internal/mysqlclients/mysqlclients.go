@@ -41,7 +41,7 @@ func Check(t *testing.T, f mysqltest.Flavor, drivers []string, run func(env stri
 	check(t, mysqlstore.Migrate(t.Context(), db, mysqlstore.Options{}))
 	given, err := json.Marshal(map[string]any{
 		"admin": mysqltest.URL(cfg), "application": application(t, db, cfg), "mariadb": f == mysqltest.MariaDB,
-		"full": testsize.Pick(0, 1), "text": text, "id": id,
+		"full": testsize.PickWide(0, 1), "text": text, "id": id,
 		"buckets": bucketsOfGo(t, db), "keys": keys,
 	})
 	check(t, err)

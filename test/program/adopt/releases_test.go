@@ -131,11 +131,11 @@ func adoptAll(t *testing.T, binary string, fixtures []fixture) (outcomes []outco
 	return outcomes
 }
 
-// In the matrix, the released binaries adopt the tables too, and each difference is logged. The full size has every table.
+// The whole matrix has every table. There the released binaries adopt them too, and each difference is logged.
 func TestMappingsAreStable(t *testing.T) {
 	t.Parallel()
 	fixtures, releases := everyPart, []string(nil)
-	if testsize.Full() {
+	if testsize.Wide() {
 		fixtures = allFixtures(t)
 	}
 	if testsize.Wide() {

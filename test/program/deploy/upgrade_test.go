@@ -51,7 +51,7 @@ func testUpgradeFrom(t *testing.T, releasedChart string) {
 			}
 		}
 	}
-	if testsize.Full() {
+	if testsize.Wide() {
 		t.Run("on a real API server", func(t *testing.T) { onAPIServer(t, releasedChart) })
 	}
 }

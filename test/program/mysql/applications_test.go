@@ -67,7 +67,7 @@ puts schema
 ActiveRecord::Base.establish_connection(ENV["TO"])
 eval schema`
 
-// Ruby runs only at full size, because installing it takes long.
+// Ruby runs only in the whole matrix, because installing it takes long.
 func TestRailsLoadsItsSchema(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/operate/mysql.md")
@@ -75,7 +75,7 @@ func TestRailsLoadsItsSchema(t *testing.T) {
 	if exclusion == nil {
 		t.Fatal("the manual has no line for Rails: ", err)
 	}
-	if testsize.Full() {
+	if testsize.Wide() {
 		mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) { railsLoadsItsSchema(t, f, string(exclusion)) })
 	}
 }

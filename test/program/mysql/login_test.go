@@ -36,7 +36,7 @@ func TestOnAServerWithTLSAndBinlog(t *testing.T) {
 			"doctor":       doctorsAdviceMendsTheServer,
 			"transaction":  aLongTransactionHoldsUpAMigration,
 		} {
-			if waits := name == "passwords" || name == "transaction"; waits && f != mysqltest.MariaDB && testsize.Pick(0, 1) == 0 {
+			if waits := name == "passwords" || name == "transaction"; waits && f != mysqltest.MariaDB && testsize.PickWide(0, 1) == 0 {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {

@@ -61,7 +61,7 @@ func TestDemo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "PostgreSQL auto" {
-				testsize.Soak(t)
+				testsize.Matrix(t)
 			}
 			got := run(t, env, "orders", append([]string{"demo", "--orders", strconv.Itoa(orders), "--exit"}, args...)...)
 			got.expect(t, orders)
@@ -108,7 +108,7 @@ func TestDemoKeepsAndContinues(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "SQLite" {
-				testsize.Soak(t)
+				testsize.Matrix(t)
 			}
 			env, dir := environment(t), keepDir(t)
 			demo := func(more ...string) []string {

@@ -9,7 +9,7 @@ import (
 
 // The order system on another emulator. Its programs know only AWS_ENDPOINT_URL.
 func TestOnMinistack(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	awsrig.UseMinistack(t)
 	t.Run("TestProvision", TestProvision)
 	t.Run("TestOrdersReachFulfilment", TestOrdersReachFulfilment)

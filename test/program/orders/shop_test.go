@@ -33,10 +33,10 @@ func onEach(t *testing.T, test func(t *testing.T, url string)) {
 	}
 }
 
-// onOne is like onEach, but uses only SQLite below full size. It is for tests whose SQL other
+// onOne is like onEach, but uses only SQLite outside the whole matrix. It is for tests whose SQL other
 // tests run on each database.
 func onOne(t *testing.T, test func(t *testing.T, url string)) {
-	if testsize.Full() {
+	if testsize.Wide() {
 		onEach(t, test)
 		return
 	}

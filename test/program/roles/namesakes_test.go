@@ -81,7 +81,7 @@ func TestNoScriptChangesANamesakeThatCameFirst(t *testing.T) {
 	}
 	for _, n := range all {
 		isOld := slices.Contains(old, n)
-		if isOld && n.Name != "meta" && n.Name != "inbox_record" && !testsize.Full() { // these two are created only if missing
+		if isOld && n.Name != "meta" && n.Name != "inbox_record" && !testsize.Wide() { // these two are created only if missing
 			continue
 		}
 		t.Run(n.Name+" "+n.Kind, func(t *testing.T) {

@@ -24,7 +24,7 @@ func TestBrokers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "NATS" || name == "RabbitMQ" {
-				testsize.Soak(t)
+				testsize.Matrix(t)
 			}
 			t.Parallel()
 			each := testsize.Pick(2, 20)

@@ -23,7 +23,7 @@ func TestTLSAndPassword(t *testing.T) {
 	for _, tls := range []mailcatcher.TLS{mailcatcher.StartTLS, mailcatcher.ImplicitTLS} {
 		t.Run(string(tls), func(t *testing.T) {
 			if tls == mailcatcher.ImplicitTLS {
-				testsize.Soak(t)
+				testsize.Matrix(t)
 			}
 			r := newRig(t, testsize.Seed(t))
 			catcher, err := mailcatcher.Start(mailcatcher.Options{TLS: tls, User: user, Password: password})
