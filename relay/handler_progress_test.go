@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -184,6 +185,7 @@ func (i inboxBehindPooler) InTx(ctx context.Context, fn func(*sql.Tx) error) err
 }
 
 func TestLongHandlersThatFillAPoolerCommitInTheEnd(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		var log logFixture
 		var commits, running, mostRunning atomic.Int64

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -115,6 +116,7 @@ func TestDiscardOnASurplusShardLeavesItsCallRunning(t *testing.T) {
 }
 
 func TestDeployWithOtherTopicsLeavesCallsRunning(t *testing.T) {
+	testsize.Slow(t)
 	withDeployment(t, 2, func(d *deployment) {
 		d.config.Drain = 10 * time.Minute
 		old := d.startLongCalls(15 * time.Minute)
@@ -131,6 +133,7 @@ func TestDeployWithOtherTopicsLeavesCallsRunning(t *testing.T) {
 }
 
 func TestJoiningWorkersGetTheirShareBesideABacklog(t *testing.T) {
+	testsize.Slow(t)
 	for _, takes := range []time.Duration{3 * time.Second, 3 * time.Minute} {
 		withDeployment(t, 4, func(d *deployment) {
 			d.route.Concurrency = 32
@@ -188,6 +191,7 @@ func TestHandoverAfterARevocationOfACallWhoseMessageHasExpired(t *testing.T) {
 
 // Parking the messages, undoing that and recording the results each take longer than a lease.
 func TestHandoverOfManyCallsOnASlowStore(t *testing.T) {
+	testsize.Slow(t)
 	for name, outage := range map[string]time.Duration{"completed": 0, "interrupted": 2 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			withDeployment(t, 1, func(d *deployment) {

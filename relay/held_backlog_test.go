@@ -11,12 +11,14 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
 // The backlog is as large as the relay's memory, and shares the only shard and the only call with another key.
 func TestBacklogBehindAFailedMessageDelaysNoOtherKey(t *testing.T) {
+	testsize.Slow(t)
 	const behind, call = 10_000, 10 * time.Millisecond
 	for action, first := range map[admin.Action]int{admin.Retry: 1, admin.Discard: 2} {
 		t.Run(string(action), func(t *testing.T) {

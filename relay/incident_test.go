@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -30,6 +31,7 @@ func statusErrors(t *testing.T, store *memstore.Store) []admin.Finding {
 }
 
 func TestRepeatedOutagesAreOneIncident(t *testing.T) {
+	testsize.Slow(t)
 	for name, c := range map[string]struct {
 		err   error
 		every int64 // one of so many requests succeeds
@@ -90,6 +92,7 @@ func TestRepeatedOutagesAreOneIncident(t *testing.T) {
 
 // With a backlog, some message always gets through in time, so there may be no outage at all.
 func TestLateBacklogNamesTheErrorsOfItsDestination(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(memstore.Options{})
 		var requests atomic.Int64

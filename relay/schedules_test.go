@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -62,6 +63,7 @@ func TestATimeThatComesDuringASingleRunIsLeftForTheNext(t *testing.T) {
 }
 
 func TestAYearHas365DailyRuns(t *testing.T) {
+	testsize.Slow(t)
 	for zone, expression := range map[string]string{
 		"Europe/Berlin": "30 2 * * *", "America/New_York": "30 1 * * *", "America/Santiago": "0 0 * * *", "America/Havana": "30 0 * * *",
 		"Australia/Lord_Howe": "15 2 * * *", "Antarctica/Troll": "0 2 * * *",

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -23,6 +24,7 @@ func withTenants(t *testing.T, name string, test func(*neighbourhood)) {
 }
 
 func TestTenantsTakeTurns(t *testing.T) {
+	testsize.Slow(t)
 	withTenants(t, "an import gets the rest, without writes", func(n *neighbourhood) {
 		n.burst(4000, ofTenant("big"))
 		n.start()

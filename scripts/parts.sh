@@ -46,6 +46,27 @@ uses_race_detector() {
 	esac
 }
 
+# raced_packages lists the folders among its arguments that use the race detector.
+raced_packages() {
+	local package
+	for package in "$@"; do
+		if uses_race_detector "$package"; then
+			echo "$package"
+		fi
+	done
+}
+
+# The slow tests of these packages compute much, and run the same goroutines as their quick ones. So at the short
+# size they run without the race detector.
+heavy_packages=$(printf '%s\n' ./relay ./internal/postgres/poll ./internal/postgres)
+
+# slow_tests FOLDER... prints a pattern for -run with the tests that call testsize.Slow for all their subtests.
+slow_tests() {
+	find "$@" -maxdepth 1 -name '*_test.go' -exec cat {} + |
+		awk -F '[ (]' '/^func / { name = $2 } /^\ttestsize\.Slow\(t\)/ && name ~ /^Test/ { names = names "|" name }
+			END { print "^(" substr(names, 2) ")$" }'
+}
+
 # folders_with_tests lists folders such as ./relay. Those with many files of tests take long. They come
 # first, so that nobody waits for them alone in the end. `go list` would download the modules of all parts.
 folders_with_tests() {

@@ -24,14 +24,10 @@ export POSTRIDER_TEST_COMMIT
 export RAPID_SEED=${RAPID_SEED:-$((16#${POSTRIDER_TEST_COMMIT:0:15}))}
 
 raced=
-plain=
-for package in $packages; do
-	if [ -n "${POSTRIDER_TEST_SIZE:-}" ] && uses_race_detector "$package"; then
-		raced+=" $package"
-	else
-		plain+=" $package"
-	fi
-done
+if [ -n "${POSTRIDER_TEST_SIZE:-}" ]; then
+	raced=$(raced_packages $packages)
+fi
+plain=$(grep -vxF "$raced" <<<"$packages")
 
 # Many packages run these programs. See test/internal/programs.
 build_programs() {
@@ -67,6 +63,12 @@ run_tests() {
 
 set -m # a process group for each run, so that all of it ends with this script
 trap 'kill -- ${groups[@]+"${groups[@]/#/-}"} 2>/dev/null; rm -rf "$events"/queue "$events"/*.pipe' EXIT
+if [ -n "$raced" ] && [ "$POSTRIDER_TEST_SIZE" = short ]; then
+	slow=$(slow_tests $heavy_packages)
+	run_tests heavy-slow -run "$slow" $heavy_packages
+	CGO_ENABLED=1 run_tests heavy-raced $RACE -skip "$slow" $heavy_packages
+	raced=$(grep -vxF "$heavy_packages" <<<"$raced")
+fi
 if [ -n "$raced" ]; then
 	CGO_ENABLED=1 run_tests raced $RACE $raced
 fi

@@ -15,12 +15,7 @@ bin/test/warm servers &
 installing=$!
 trap 'kill $installing 2>/dev/null || true' EXIT
 
-raced=
-for package in $(folders_with_tests); do
-	if uses_race_detector "$package"; then
-		raced+=" $package"
-	fi
-done
+raced=$(raced_packages $(folders_with_tests))
 # To export a package, the go command compiles it.
 go list -export -deps -test work >/dev/null
 CGO_ENABLED=1 go list -export -deps -test $RACE $raced >/dev/null

@@ -27,8 +27,13 @@ type event struct {
 	Output     string
 }
 
-// test identifies one test, or a package if the name is empty.
-type test struct{ pkg, name string }
+// test identifies one test, or a package if the name is empty. Two inputs can each have a part of a package's tests.
+type test struct {
+	input     int
+	pkg, name string
+}
+
+func (t test) ofPackage() test { return test{t.input, t.pkg, ""} }
 
 // costliestPackages is how many packages the summary names.
 const costliestPackages = 5
@@ -46,8 +51,8 @@ type report struct {
 
 	passed, failed []test
 	skipped        []skip
-	cpu            map[string]float64   // CPU seconds by package, if it ran in testqueue
-	began          map[string]time.Time // when a package's first test began
+	cpu            map[test]float64   // CPU seconds by package, if it ran in testqueue
+	began          map[test]time.Time // when a package's first test began
 }
 
 // skip is a skipped test with its reason.
@@ -57,7 +62,7 @@ type skip struct {
 }
 
 func newReport(out io.Writer) *report {
-	return &report{out: out, output: map[test][]string{}, open: map[test]bool{}, cpu: map[string]float64{}, began: map[string]time.Time{}}
+	return &report{out: out, output: map[test][]string{}, open: map[test]bool{}, cpu: map[test]float64{}, began: map[test]time.Time{}}
 }
 
 // readAll reads whole runs, side by side. It prints a line for each package when the package
@@ -66,7 +71,7 @@ func (r *report) readAll(inputs []io.Reader) error {
 	errs := make([]error, len(inputs))
 	var reading sync.WaitGroup
 	for i, in := range inputs {
-		reading.Go(func() { errs[i] = r.read(in) })
+		reading.Go(func() { errs[i] = r.read(i, in) })
 	}
 	reading.Wait()
 	// A test that has started but not ended was cut off, usually by a crash.
@@ -79,12 +84,12 @@ func (r *report) readAll(inputs []io.Reader) error {
 	return errors.Join(errs...)
 }
 
-func (r *report) read(in io.Reader) error {
+func (r *report) read(input int, in io.Reader) error {
 	lines := bufio.NewReader(in)
 	for {
 		line, err := lines.ReadBytes('\n')
 		if len(line) > 0 {
-			r.addLine(line)
+			r.addLine(input, line)
 		}
 		if err == io.EOF {
 			return nil
@@ -95,29 +100,29 @@ func (r *report) read(in io.Reader) error {
 	}
 }
 
-func (r *report) addLine(line []byte) {
+func (r *report) addLine(input int, line []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var e event
 	if line[0] == '{' && json.Unmarshal(line, &e) == nil && e.Action != "" {
-		r.add(e)
+		r.add(input, e)
 	} else {
 		fmt.Fprintf(r.out, "%s", line) // output of the go command itself
 	}
 }
 
-func (r *report) add(e event) {
-	t := test{e.Package, e.Test}
+func (r *report) add(input int, e event) {
+	t := test{input, e.Package, e.Test}
 	switch e.Action {
 	case "start", "run":
 		r.open[t] = true
-		if e.Action == "run" && r.began[t.pkg].IsZero() {
-			r.began[t.pkg] = e.Time
+		if e.Action == "run" && r.began[t.ofPackage()].IsZero() {
+			r.began[t.ofPackage()] = e.Time
 		}
 	case "output":
 		var cpu float64
 		if _, err := fmt.Sscanf(e.Output, "testqueue: %f CPU seconds", &cpu); err == nil {
-			r.cpu[t.pkg] = cpu
+			r.cpu[t.ofPackage()] = cpu
 			return
 		}
 		r.output[t] = append(r.output[t], e.Output)
@@ -162,11 +167,11 @@ func (r *report) show(word string, t test, e event) {
 }
 
 func (r *report) endPackage(t test, e event) {
-	if began := r.began[t.pkg]; !began.IsZero() {
+	if began := r.began[t]; !began.IsZero() {
 		e.Elapsed = e.Time.Sub(began).Seconds() // without the wait in testqueue
 	}
 	took := fmt.Sprintf("%.1fs", e.Elapsed)
-	if cpu, ok := r.cpu[t.pkg]; ok {
+	if cpu, ok := r.cpu[t]; ok {
 		took += fmt.Sprintf(", CPU %.1fs", cpu)
 	}
 	switch {
@@ -175,7 +180,7 @@ func (r *report) endPackage(t test, e event) {
 	case e.Action == "pass":
 		fmt.Fprintf(r.out, "ok   %s %s\n", t.pkg, took)
 	default:
-		ofTests := func(x test) bool { return x.pkg == t.pkg && x.name != "" }
+		ofTests := func(x test) bool { return x.ofPackage() == t && x.name != "" }
 		if !slices.ContainsFunc(r.failed, ofTests) {
 			r.unfit = append(r.unfit, t.pkg+" failed outside its tests")
 		}
@@ -197,13 +202,15 @@ func (r *report) printCPU() {
 		return
 	}
 	var total float64
-	for _, seconds := range r.cpu {
+	cpu := map[string]float64{}
+	for t, seconds := range r.cpu {
 		total += seconds
+		cpu[t.pkg] += seconds
 	}
 	fmt.Fprintf(r.out, "CPU of the tests and their servers: %.0fs\n", total)
-	packages := slices.SortedFunc(maps.Keys(r.cpu), func(a, b string) int { return cmp.Compare(r.cpu[b], r.cpu[a]) })
+	packages := slices.SortedFunc(maps.Keys(cpu), func(a, b string) int { return cmp.Compare(cpu[b], cpu[a]) })
 	for _, pkg := range packages[:min(len(packages), costliestPackages)] {
-		fmt.Fprintf(r.out, "%6.0fs %s\n", r.cpu[pkg], pkg)
+		fmt.Fprintf(r.out, "%6.0fs %s\n", cpu[pkg], pkg)
 	}
 }
 
