@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"regexp"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -30,6 +32,8 @@ func TestStoreWithPgx(t *testing.T) {
 	conformance.Store(t, pgxHarness(clonedOutbox))
 }
 
+var readsMessages = regexp.MustCompile(`^\w+/(source|enqueue|late_commits|model)/`)
+
 // The same holds while a stream feeds the leases.
 func TestStoreWithAStream(t *testing.T) {
 	testsize.Slow(t)
@@ -38,6 +42,10 @@ func TestStoreWithAStream(t *testing.T) {
 	var schemas atomic.Int64
 	var begun atomic.Uint64
 	conformance.Store(t, pgxHarness(func(t testing.TB, shards int) testOutbox {
+		// A stream changes how messages are read. TestStoreWithPgx has all other cases, so a quarter of them will do.
+		if !readsMessages.MatchString(t.Name()) && !slices.Contains(testsize.OneOf(t.Name(), true, false, false, false), true) {
+			testsize.Matrix(t)
+		}
 		schema := postgres.Schema(fmt.Sprint(quotedSchema, schemas.Add(1)))
 		if _, err := postgres.Migrate(t.Context(), pool, postgres.Options{Schema: schema, Shards: shards}); err != nil {
 			t.Fatal(err)

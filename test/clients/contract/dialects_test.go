@@ -16,20 +16,15 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// These samples have a handler with a transaction and one without, in the languages that start fastest.
-var (
-	postgresSample = []variant{{golang, inTransaction}, {golang, call}}
-	mysqlSample    = []variant{{golang, untyped}, {node, call}}
-)
+// These pairs have a handler with a transaction and one without, in the languages that start fastest.
+var fastPairs = []placement{
+	{postgres: []variant{{golang, inTransaction}}, mysql: []variant{{node, call}}},
+	{postgres: []variant{{golang, call}}, mysql: []variant{{golang, untyped}}},
+}
 
-// chooseOnPostgres is like choose for every variant, but with a smaller sample.
+// chooseOnPostgres is like choose for every variant, but its sample starts fast.
 func chooseOnPostgres(t *testing.T) []variant {
-	testsize.Slow(t)
-	t.Parallel()
-	if runsSample() {
-		return postgresSample
-	}
-	return everyVariant.variants()
+	return choose(t, everyVariant, func([]variant, string) []variant { return []variant{{golang, inTransaction}, {golang, call}} })
 }
 
 var typedInGo = []selector{variant{golang, inTransaction}, variant{golang, call}, variant{golang, batch}}
@@ -42,21 +37,24 @@ func (s scope) onSQLite() scope {
 	return s.onMySQL().except("only Go and Django have workers on SQLite", node, threads, asyncio)
 }
 
-// onEachDatabase runs a scenario for every variant, on PostgreSQL and MySQL. Outside the whole matrix it runs the two
-// samples, and the extra variants on PostgreSQL.
+// onEachDatabase runs a scenario for every variant, on PostgreSQL and MySQL. Its sample is one of the fast pairs, and
+// the extra variants on PostgreSQL.
 func onEachDatabase(t *testing.T, scenario func(*testing.T, variant, *database), extra ...variant) {
-	p := placement{postgres: slices.Concat(chooseOnPostgres(t), extra), mysql: everyVariant.onMySQL().variants()}
+	pair := testsize.OneOf(t.Name(), fastPairs...)[0]
+	p := placement{mysql: everyVariant.onMySQL().variants()}
+	p.postgres = choose(t, everyVariant, func([]variant, string) []variant { return slices.Concat(pair.postgres, extra) })
 	if runsSample() {
-		p.mysql = mysqlSample
+		p.mysql = pair.mysql
 	}
 	p.run(t, scenario)
 }
 
-// eachAlsoOnMySQLAndSQLite is like each, and adds these databases. In a sample, each of them gets one variant.
+// eachAlsoOnMySQLAndSQLite is like each, and adds these databases. Its sample has one variant on MySQL, and one of
+// each language on SQLite.
 func eachAlsoOnMySQLAndSQLite(t *testing.T, s scope, scenario func(*testing.T, variant, *database)) {
 	p := placement{postgres: choose(t, s, sample), mysql: s.onMySQL().variants(), sqlite: s.onSQLite().variants()}
 	if runsSample() {
-		p.mysql, p.sqlite = shuffled(p.mysql, t.Name())[:1], shuffled(p.sqlite, t.Name())[:1]
+		p.mysql, p.sqlite = shuffled(p.mysql, t.Name())[:1], onePerLanguage(p.sqlite, t.Name())
 	}
 	p.run(t, scenario)
 }
