@@ -55,6 +55,35 @@ func TestEveryPackageWithTestsIsInAPart(t *testing.T) {
 	}
 }
 
+// These tests leave the race detector. A quick test, or one with only a slow subtest, must not be among them.
+func TestSlowTestsAreThoseThatSaySoForAllTheirSubtests(t *testing.T) {
+	dir := t.TempDir()
+	const source = `package a
+func TestQuick(t *testing.T) {}
+func TestSlow(t *testing.T) {
+	t.Parallel()
+	testsize.Slow(t)
+}
+func TestPartlySlow(t *testing.T) {
+	t.Run("large", func(t *testing.T) {
+		testsize.Slow(t)
+	})
+}
+func startServer(t *testing.T) {
+	testsize.Slow(t)
+}
+func TestSlowToo(t *testing.T) {
+	testsize.Slow(t)
+}
+`
+	if err := os.WriteFile(dir+"/a_test.go", []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := withParts(t, "slow_tests '"+dir+"'"); !slices.Equal(got, []string{"^(TestSlow|TestSlowToo)$"}) {
+		t.Errorf("the pattern is %q", got)
+	}
+}
+
 // The tests build released commits, and by default GitHub checks out only the last one.
 func TestWorkflowsFetchTheHistoryForTheParts(t *testing.T) {
 	for _, file := range []string{"ci.yml", "nightly.yml"} {

@@ -44,6 +44,12 @@ temporary_files_in_memory
 rm -rf "$events"
 mkdir -p "$events/queue"
 
+# The time that one package may take. The go command's own limit would count the wait in the queue too.
+case ${POSTRIDER_TEST_SIZE:-short} in
+short) timeout=30m ;;
+*) timeout=3h ;;
+esac
+
 # run_tests NAME FLAGS_AND_PACKAGES... starts the tests in the background. All runs share one queue,
 # which decides how many packages run at a time.
 groups=()
@@ -54,7 +60,7 @@ run_tests() {
 	local queue="'$tools/testqueue' '$events/queue' 600ms env CGO_ENABLED=0"
 	mkfifo "$events/$name.pipe"
 	(
-		$go_test -timeout 30m -p "$(($(getconf _NPROCESSORS_ONLN) + 3))" -exec "$queue" "$@" |
+		$go_test -timeout 0 -p "$(($(getconf _NPROCESSORS_ONLN) + 3))" -exec "$queue" "$@" -args -test.timeout="$timeout" |
 			tee "$events/$name.json" >"$events/$name.pipe"
 	) &
 	groups+=($!)

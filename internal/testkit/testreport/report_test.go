@@ -117,6 +117,22 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+// The race detector runs some tests of a package, while another go command runs the others.
+func TestTwoInputsShareAPackage(t *testing.T) {
+	crashes := line("start", "/a", "", "") + line("output", "/a", "", "testqueue: 2.0 CPU seconds") + line("fail", "/a", "", "")
+	fails := line("start", "/a", "", "") + line("run", "/a", "TestTwo", "") + line("fail", "/a", "TestTwo", "") +
+		line("output", "/a", "", "testqueue: 3.0 CPU seconds") + line("fail", "/a", "", "")
+	var out strings.Builder
+	if code, _ := newReport(&out).run(strings.NewReader(fails), strings.NewReader(crashes), strings.NewReader(passing())); code != 1 {
+		t.Errorf("exit code %d", code)
+	}
+	for _, want := range []string{"     5s example.com/shop/a\n", "/a failed outside its tests", "\n1 passed, 2 failed, 0 skipped\n"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is not in:\n%s", want, &out)
+		}
+	}
+}
+
 // The events are those that the go command of today prints.
 func TestReadsTheRealThing(t *testing.T) {
 	testsize.Slow(t)
