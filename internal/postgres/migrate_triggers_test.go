@@ -150,6 +150,7 @@ func TestAPauseComesBeforeTheLockOfATableInUse(t *testing.T) {
 
 // A producer that waits for the first table has the second. Any wait for that one would be a deadlock.
 func TestATransactionThatAddsAllTriggersQueuesOnlyForTheFirstTable(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool := migrated(t, postgres.Options{Shards: 2})
 	exec(t, pool, `DROP TRIGGER commit_order ON postrider.log_0; DROP TRIGGER commit_order ON postrider.log_1`)

@@ -35,6 +35,7 @@ func atVersion(t *testing.T, version, shards int) *pgxpool.Pool {
 // The trigger would stop a migration that reads the table, and a rewrite would give it another file. The
 // lock lets a migration do no more than name the table in a view.
 func TestNoMigrationReadsOrRewritesAMessageTable(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool := atVersion(t, 1, 1)
 	exec(t, pool, `SELECT postrider.enqueue('t', 'p')`)

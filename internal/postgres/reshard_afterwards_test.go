@@ -18,6 +18,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/outdated"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -69,6 +70,7 @@ func findingsOf(t *testing.T, pool *pgxpool.Pool) []admin.Finding {
 }
 
 func TestStatusRepairsTheTriggerOfAReshard(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool := migrated(t, postgres.Options{Shards: 2})
 	splitTo(t, pool, "", 4)

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/postgres"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -48,6 +49,7 @@ func enqueueDirectly(t *testing.T, pool *pgxpool.Pool, shards int, msgs []outbox
 }
 
 func TestEachCopyOfAReshardKeepsAllFields(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const assigned = "{seq,xid,created_at}"
 	msgs := fullMessages(20)

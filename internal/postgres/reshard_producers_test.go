@@ -14,6 +14,7 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -47,6 +48,7 @@ func TestPgxForgetsShardsThatAreGone(t *testing.T) {
 }
 
 func TestDirectSQLWorksWithEachNumberThatTheOutboxHasHad(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool := migrated(t, postgres.Options{Shards: 2})
 	splitTo(t, pool, "", 4)
@@ -99,6 +101,7 @@ func TestProducersThatWaitAtTheGateUseTheNewShards(t *testing.T) {
 
 // The session has looked the old enqueue up, and learns of the new shard_of during its first call.
 func TestEnqueueWorksInATransactionThatBeganBeforeAReshardCommitted(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool := migrated(t, postgres.Options{Shards: 3})
 	var conn *pgx.Conn

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 func TestReshardRefusesAndChangesNothing(t *testing.T) {
@@ -78,6 +79,7 @@ func TestReshardRefusesARoleThatOwnsNothing(t *testing.T) {
 }
 
 func TestReshardRefusesBesideASlotThatMayCopyTheOutbox(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool := migratedOn(t, pgtest.Server(t, "wal_level=logical"), 4)
 	exec(t, pool, `SELECT pg_create_logical_replication_slot('move', 'pgoutput')`)
@@ -117,6 +119,7 @@ func (b beforeSecondLock) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pg
 func (beforeSecondLock) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 func TestReshardRefusesIfAnotherHasChangedItsPreparations(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, other := range map[string]func(*testing.T, *pgxpool.Pool){
 		"it prepares for fewer shards": func(t *testing.T, pool *pgxpool.Pool) {

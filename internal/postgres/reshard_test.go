@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 func splitOptions(shards int) postgres.ReshardOptions {
@@ -27,6 +28,7 @@ func enqueueKeys(t *testing.T, db postgres.DB, schema postgres.Schema, count int
 }
 
 func TestReshardLeavesTheSchemaOfANewOutbox(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const schema = postgres.Schema(`It's "ä" \ ? %s :a $1`)
 	pool := migrated(t, postgres.Options{Schema: schema, Shards: 3})
@@ -52,6 +54,7 @@ func TestReshardLeavesTheSchemaOfANewOutbox(t *testing.T) {
 }
 
 func TestReshardSpreadsMessagesWithoutAKeyInEachSplit(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool := migrated(t, postgres.Options{Shards: 1})
 	exec(t, pool, `SELECT postrider.enqueue('t', '') FROM generate_series(1, 21000)`) // several pages
@@ -126,6 +129,7 @@ func TestReshardCopiesOwnersPrivilegesAndOptions(t *testing.T) {
 
 // A sequence has no last value between RESTART and its next number.
 func TestReshardContinuesTheNumbersOfEachKindOfSequence(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		messages int

@@ -103,6 +103,7 @@ func TestHiddenMessagesAreNotLost(t *testing.T) {
 
 // Unsent messages are in a table that is not the message table. They arrive after the printed repair.
 func TestRepairsKeepTheMessagesOfOtherTables(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const (
 		renamed = `ALTER TABLE {s}.log_0 RENAME TO "Old one"; `

@@ -61,6 +61,7 @@ func (w *world) closeLease(lease storage.Lease) {
 
 // Nothing is settled here, as when a tenant's backlog is deferred.
 func TestAReshardedBacklogKeepsTheCursorSmall(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, c := range []struct{ keys, shards int }{{1000, 4}, {0, 2}, {97, 16}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
@@ -168,6 +169,7 @@ func TestAReshardedBacklogHasNoGapsAfterItsLastMessagesAreDeleted(t *testing.T) 
 
 // The numbers up to the recorded one are given out again, so one that is missing may still appear.
 func TestNumbersThatAreGivenOutAgainAreNoHoles(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const (
 		truncate = `TRUNCATE postrider.log_0, postrider.log_1 RESTART IDENTITY;`

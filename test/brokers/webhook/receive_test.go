@@ -20,6 +20,7 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/httpinbox"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -60,11 +61,9 @@ func (s *server) answers(t *testing.T, r request, status int, text string) http.
 
 // effects returns a handler with an inbox in PostgreSQL, and a count of its effects.
 func effects(t *testing.T) (inbox.Handler, func() int) {
-	pool, err := pgxpool.New(t.Context(), pgtest.Database(t))
+	pool, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, pgstore.Options{}))
 	must(t, err)
 	t.Cleanup(pool.Close)
-	_, err = pgstore.Migrate(t.Context(), pool, pgstore.Options{})
-	must(t, err)
 	_, err = pool.Exec(t.Context(), `CREATE TABLE effect (id uuid)`)
 	must(t, err)
 	handle := inbox.Once(pgstore.Inbox{DB: pool}, "shop", func(ctx context.Context, tx pgx.Tx, m outbox.Message) error {

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -43,7 +43,7 @@ func must[T any](value T, err error) T {
 // database returns a migrated database, and the URLs of its admin, and of a writer, a consumer and
 // a relay that have only their own role.
 func database(t *testing.T) (admin *pgxpool.Pool, urls map[string]string) {
-	urls = map[string]string{"admin": pgtest.Database(t)}
+	urls = map[string]string{"admin": pgtemplate.Migrated(t, pgstore.Options{})}
 	admin = must(pgxpool.New(t.Context(), urls["admin"]))
 	t.Cleanup(admin.Close)
 	exec := func(sql string) {
@@ -51,7 +51,6 @@ func database(t *testing.T) (admin *pgxpool.Pool, urls map[string]string) {
 			t.Errorf("%v in\n%s", err, sql)
 		}
 	}
-	must(pgstore.Migrate(t.Context(), admin, pgstore.Options{}))
 	// Roles belong to the whole server, so these have a part of the database's name.
 	name := admin.Config().ConnConfig.Database
 	prefix := "py_" + name[len(name)-16:] + "_"

@@ -16,7 +16,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -55,7 +55,12 @@ type database struct {
 	inserter outbox.Inserter[*sql.Tx]
 }
 
-func postgres(t *testing.T) *database { return postgresAt(t, pgtest.Database(t)) }
+func postgres(t *testing.T) *database {
+	url := pgtemplate.Migrated(t, pgstore.Options{})
+	db := must(sql.Open("pgx", url))
+	t.Cleanup(func() { _ = db.Close() })
+	return &database{db, t, url, "postrider.", pgstore.SQL{}}
+}
 
 func postgresAt(t *testing.T, url string) *database {
 	return migrated(&database{must(sql.Open("pgx", url)), t, url, "postrider.", pgstore.SQL{}})

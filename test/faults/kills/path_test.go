@@ -20,7 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -55,15 +55,12 @@ const tables = `
 // onPostgres returns a path that has only its database.
 func onPostgres(t *testing.T, broker string, o pgstore.Options) *path {
 	t.Helper()
-	p := &path{t: t, broker: broker, url: pgtest.Database(t), last: map[string]int{}, excused: map[uuid.UUID]bool{}}
+	p := &path{t: t, broker: broker, url: pgtemplate.Migrated(t, o), last: map[string]int{}, excused: map[uuid.UUID]bool{}}
 	var err error
 	if p.pool, err = pgxpool.New(t.Context(), p.url); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.pool.Close)
-	if _, err := pgstore.Migrate(t.Context(), p.pool, o); err != nil {
-		t.Fatal(err)
-	}
 	if _, err := p.pool.Exec(t.Context(), tables); err != nil {
 		t.Fatal(err)
 	}

@@ -125,7 +125,7 @@ func (b backend) plans() int {
 	case *planCount > 0:
 		return *planCount
 	case b.name == inMemory.name && testsize.Quick():
-		return 30
+		return 12
 	case !testsize.Full():
 		return b.plansInCI()
 	case b.name == inMemory.name:

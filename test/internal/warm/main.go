@@ -8,6 +8,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,8 +67,9 @@ func servers(ctx context.Context) []job {
 		{"Python's libraries", func() error { return pyclient.InstallLibraries(ctx) }},
 	}
 	add := func(name string, run func() error) { jobs = append(jobs, job{name, run}) }
-	add("PostgreSQL", func() error { return closed(pgserver.Start(ctx, pgserver.Options{})) })
-	add("PostgreSQL 18", func() error { return closed(pgserver.Start(ctx, pgserver.Options{Version: pgserver.Version18})) })
+	for _, v := range []string{"", pgserver.Version14, pgserver.Version18} {
+		add("PostgreSQL "+cmp.Or(v, "of this machine"), func() error { return closed(pgserver.Start(ctx, pgserver.Options{Version: v})) })
+	}
 	for _, f := range []mysqlserver.Flavor{mysqlserver.MariaDB, mysqlserver.MySQL8} {
 		add(string(f), func() error { return closed(mysqlserver.New(ctx, f)) })
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -23,12 +23,12 @@ type backfillFixture struct {
 	env  []string
 }
 
-func backfillFixtureOn(t *testing.T, url string, shards int) *backfillFixture {
+// newBackfillFixture uses one shard, so that all messages have one order.
+func newBackfillFixture(t *testing.T) *backfillFixture {
 	t.Helper()
+	url := pgtemplate.Migrated(t, pgstore.Options{Shards: 1})
 	f := &backfillFixture{T: t, url: url, env: programs.Environment(t, "POSTRIDER_DB="+url, "POSTRIDER_HTTP=off")}
 	f.pool = f.connect(url)
-	_, err := pgstore.Migrate(t.Context(), f.pool, pgstore.Options{Shards: shards})
-	f.check(err)
 	return f
 }
 
@@ -40,7 +40,7 @@ const capturedItems = `CREATE TABLE items (id int PRIMARY KEY, name text, note t
 // newBackfillFixture has one shard, and the table items.
 func newBackfillFixture(t *testing.T) *backfillFixture {
 	t.Helper()
-	f := backfillFixtureOn(t, pgtest.Database(t), 1)
+	f := newBackfillFixture(t)
 	f.exec(capturedItems)
 	return f
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -36,7 +35,7 @@ func (f *backfillFixture) followOnce(says string) {
 
 func TestAdviceForACapturedTableWithOddNames(t *testing.T) {
 	t.Parallel()
-	f := backfillFixtureOn(t, pgtest.Database(t), 1)
+	f := newBackfillFixture(t)
 	table := oddIdentifier("schema") + "." + oddIdentifier("table")
 	f.exec(`CREATE SCHEMA ` + oddIdentifier("schema") + `; CREATE TABLE ` + table + ` (id int PRIMARY KEY, ` + oddIdentifier("column") + ` text);
 		INSERT INTO ` + table + ` VALUES (1, 'a');
@@ -53,7 +52,7 @@ func TestAdviceForACapturedTableWithOddNames(t *testing.T) {
 
 func TestAdviceForAnAdoptedTableWithOddNames(t *testing.T) {
 	t.Parallel()
-	f := backfillFixtureOn(t, pgtest.Database(t), 1)
+	f := newBackfillFixture(t)
 	table, partition := oddIdentifier("table"), oddIdentifier("partition")
 	f.exec(`CREATE TABLE outbox (id bigserial PRIMARY KEY, key text, payload text, status text DEFAULT 'pending') PARTITION BY RANGE (id)`)
 	f.command(0, "", "adopt", "--table", "outbox", "--move", "--yes")

@@ -11,7 +11,6 @@ import (
 
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/program"
@@ -24,7 +23,7 @@ import (
 
 // Two embedded relays serve a route. One was given a URL, and the other one a client.
 func TestEmbeddedRouteIsGuardedAgainstARelayThatPrints(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	address := redisserver.ForTest(t, redisserver.Options{}).Addr()
 	byURL, closePublisher, err := redisbroker.OpenPublisher("redis://" + address + "/0?stream=orders")
 	must(t, err)

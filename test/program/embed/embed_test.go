@@ -55,7 +55,7 @@ func TestOneRunAfterTheOther(t *testing.T) {
 
 // An errgroup ends its context with a cause, for example. That is a stop, and no failure of the relay.
 func TestRunReturnsNilWhateverEndsTheContext(t *testing.T) {
-	c, err := settings("stdout:", "database: "+newShop(t, pgtest.Database(t)).url)
+	c, err := settings("stdout:", "database: "+newShop(t, clonedDatabase(t)).url)
 	must(t, err)
 	for _, cause := range []error{context.DeadlineExceeded, errors.New("another part of the host has failed")} {
 		ctx, cancel := context.WithCancelCause(t.Context())
@@ -71,7 +71,7 @@ func TestRunReturnsNilWhateverEndsTheContext(t *testing.T) {
 
 func TestAFleetInOneProcess(t *testing.T) {
 	testsize.Slow(t)
-	a, b := newShop(t, pgtest.Database(t)), newShop(t, pgtest.Database(t))
+	a, b := newShop(t, clonedDatabase(t)), newShop(t, clonedDatabase(t))
 	to, got := newReceiver(t, accept)
 	nothingLeft := watchGoroutines(t)
 	fleet := "lease: 2s\nhome_database: a\ndatabases:\n  a: " + a.url
@@ -91,7 +91,7 @@ func TestAFleetInOneProcess(t *testing.T) {
 
 func TestRunReturnsWhateverTheDestinationDoes(t *testing.T) {
 	testsize.Slow(t)
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	to, got := newReceiver(t, func(payload string, r *http.Request) int {
 		switch payload {
 		case "slow":
@@ -147,7 +147,7 @@ func TestTheHostKeepsItsGlobals(t *testing.T) {
 			debug.SetMemoryLimit(-1), signal.Ignored(syscall.SIGPIPE), slog.Default(), otel.GetTracerProvider(), len(metrics), pattern)
 	}
 	before, printed := globals(), new(programs.Output)
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	e := start(t, "stdout:", "home_database: a\ndatabases:\n  a: "+s.url, program.Options{Stdout: printed})
 	s.enqueue(t, "printed")
 	has(t, printed, `"payload_text":"printed"`)

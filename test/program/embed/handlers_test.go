@@ -26,7 +26,6 @@ import (
 
 	"github.com/postrider/postrider/dashboard"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
@@ -62,7 +61,7 @@ func allSent(t *testing.T, r *relay.Relay, want uint64) {
 
 // Another process is frozen inside three handlers. They are as many as this process may run.
 func TestFrozenHandlersDelayOnlyTheirKeys(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	events := outbox.NewWriter(pgstore.Pgx{})
 	enqueue := func(m outbox.Message) {
 		must(t, pgx.BeginFunc(t.Context(), s.pool, func(tx pgx.Tx) error { return events.Enqueue(t.Context(), tx, m) }))
@@ -149,7 +148,7 @@ func TestHandlersLeaveAQuarterOfASQLPool(t *testing.T) {
 
 // The connection breaks, and the server is there again at once, as after a failover.
 func TestHandlerWhoseConnectionBreaks(t *testing.T) {
-	gate := dbgate.New(t, newShop(t, pgtest.Database(t)).url)
+	gate := dbgate.New(t, newShop(t, clonedDatabase(t)).url)
 	for _, when := range []string{"in a statement", "at the commit", "not at all"} {
 		pool, err := pgxpool.New(t.Context(), gate.URL)
 		must(t, err)
@@ -230,7 +229,7 @@ func TestHandlersOnSQLite(t *testing.T) {
 }
 
 func TestHandlerInMetricsTracesAndDashboard(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	spans := tracetest.NewSpanRecorder()
 	traces := tracing.Config{Provider: sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans))}
 	request, span := traces.Provider.Tracer("shop").Start(t.Context(), "request")

@@ -19,7 +19,6 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/membroker"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program"
@@ -124,7 +123,7 @@ func sendsWhatIsDue(t *testing.T, store func() relay.Store, enqueue func(...outb
 }
 
 func TestOnceOnPostgreSQL(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	sendsWhatIsDue(t, func() relay.Store { return s.store(t) }, func(msgs ...outbox.Message) error {
 		return pgx.BeginFunc(t.Context(), s.pool, func(tx pgx.Tx) error { return outbox.NewWriter(pgstore.Pgx{}).Enqueue(t.Context(), tx, msgs...) })
 	}, func(key string, at time.Time) error {
@@ -157,7 +156,7 @@ func TestOnceOnSQLite(t *testing.T) {
 // A run waits for no open transaction, and keeps no number of one that was rolled back. It saves its
 // position although it has sent nothing.
 func TestOnceAndMissingNumbers(t *testing.T) {
-	s, p := newShop(t, pgtest.Database(t)), &membroker.Publisher{Broker: membroker.New()}
+	s, p := newShop(t, clonedDatabase(t)), &membroker.Publisher{Broker: membroker.New()}
 	begin := func(sql string) pgx.Tx {
 		tx, err := s.pool.Begin(t.Context())
 		must(t, err)
@@ -183,7 +182,7 @@ func TestOnceAndMissingNumbers(t *testing.T) {
 }
 
 func TestOverlappingRunsKeepTheOrder(t *testing.T) {
-	s, broker := newShop(t, pgtest.Database(t)+"&pool_max_conns=8"), membroker.New()
+	s, broker := newShop(t, clonedDatabase(t)+"&pool_max_conns=8"), membroker.New()
 	p, each := &membroker.Publisher{Broker: broker}, testsize.Pick(60, 3000)
 	var writers, runs sync.WaitGroup
 	for _, key := range []string{"a", "b", "c"} {
@@ -225,7 +224,7 @@ func TestOverlappingRunsKeepTheOrder(t *testing.T) {
 }
 
 func TestOnceRunsAHandlerAndForgetsOldRecords(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	p := inbox.New(pgstore.Inbox{DB: s.pool}, "billing", inbox.Options{Keep: time.Hour}).Publisher(func(context.Context, pgx.Tx, outbox.Message) error { return nil })
 	s.enqueue(t, "a", "b")
 	if got := runOnce(t, s.store(t), p); got.Sent != 2 || s.count(t, "postrider.inbox") != 2 {
@@ -245,7 +244,7 @@ func TestRunOnceLeavesNothingBehind(t *testing.T) {
 	defer collector.Close()
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.URL)
 	t.Setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "60000")
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	to, got := newReceiver(t, accept)
 	c, err := settings(to, "lease: 2m\nsource: wal\ndatabase: "+s.url+"&application_name=once")
 	must(t, err)

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program"
 	"github.com/postrider/postrider/store/pgstore"
@@ -37,6 +38,9 @@ type shop struct {
 	url  string
 	pool *pgxpool.Pool
 }
+
+// clonedDatabase has the tables already, so newShop finds nothing to do.
+func clonedDatabase(t *testing.T) string { return pgtemplate.Migrated(t, pgstore.Options{Shards: 1}) }
 
 func newShop(t *testing.T, url string) shop {
 	pool, err := pgxpool.New(t.Context(), url)

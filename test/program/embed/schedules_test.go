@@ -4,12 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/program"
 )
 
 func TestAnEmbeddedRelayHasTheSchedulesOfItsFile(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	to, got := newReceiver(t, accept)
 	c, err := settings(to, "database: "+s.url+"\nschedules: [{topic: orders, cron: '@yearly'}]")
 	must(t, err)

@@ -17,7 +17,6 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
@@ -109,7 +108,7 @@ func openSQL(t *testing.T, url string) *sql.DB {
 }
 
 func postgresFixture(t *testing.T) (f driverFixture, url string) {
-	url = newShop(t, pgtest.Database(t)).url
+	url = newShop(t, clonedDatabase(t)).url
 	return driverFixture{
 		db: openSQL(t, url), slowSQL: `SELECT pg_sleep(3600)`, idleSetting: "idle_in_transaction_session_timeout",
 		endedSQL: `SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_stat_activity
@@ -311,7 +310,7 @@ func TestHandlerExceedsTheServersIdleLimit(t *testing.T) {
 }
 
 func TestHandlerReturnsWithAnUnfinishedQuery(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	p := inbox.New(pgstore.Inbox{DB: s.pool}, "billing", inbox.Options{Logger: quiet}).Publisher(func(ctx context.Context, tx pgx.Tx, _ outbox.Message) error {
 		_, err := tx.Query(ctx, `SELECT generate_series(1, 3)`)
 		return err
@@ -350,7 +349,7 @@ func (*tripCounter) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQu
 func (*tripCounter) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)     {}
 
 func TestRecordIsSentWithBeginInEachQueryMode(t *testing.T) {
-	s := newShop(t, pgtest.Database(t))
+	s := newShop(t, clonedDatabase(t))
 	bouncer := pgbouncer.New(t, s.url)
 	const name = `it's \ "$2"; -- 100%`
 	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -33,7 +33,7 @@ func (r *rig) kinds() (kinds []string, name map[string]string) {
 
 func newRig(t *testing.T, opts pgstore.Options) *rig {
 	t.Helper()
-	admin, err := pgxpool.New(t.Context(), pgtest.Database(t))
+	admin, err := pgxpool.New(t.Context(), pgtemplate.Migrated(t, opts))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,9 +44,6 @@ func newRig(t *testing.T, opts pgstore.Options) *rig {
 	r.roles = pgstore.Roles{
 		Owner: short + " owner", Writer: short + " writer", Relay: short + " relay",
 		Viewer: short + " viewer", Operator: short + `_"operator"`, Consumer: short + "_consumer",
-	}
-	if _, err := pgstore.Migrate(t.Context(), admin, opts); err != nil {
-		t.Fatal(err)
 	}
 	r.script(admin)
 	kinds, name := r.kinds()

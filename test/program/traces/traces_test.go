@@ -26,7 +26,7 @@ import (
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/servers/reserve"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/awsrig"
@@ -44,12 +44,10 @@ type shop struct {
 }
 
 func newShop(t *testing.T) shop {
-	url := pgtest.Database(t)
+	url := pgtemplate.Migrated(t, pgstore.Options{Shards: 1})
 	pool, err := pgxpool.New(t.Context(), url)
 	must(t, err)
 	t.Cleanup(pool.Close)
-	_, err = pgstore.Migrate(t.Context(), pool, pgstore.Options{Shards: 1})
-	must(t, err)
 	return shop{url, pool}
 }
 

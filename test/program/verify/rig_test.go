@@ -23,7 +23,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/redisinbox"
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -48,11 +48,9 @@ type shop struct {
 func openShop(t *testing.T) *shop {
 	t.Parallel()
 	server := redisserver.ForTest(t, redisserver.Options{})
-	s := &shop{T: t, db: pgtest.Database(t), inbox: server.URL(), env: programs.Environment(t), redis: server.Client()}
+	s := &shop{T: t, db: pgtemplate.Migrated(t, pgstore.Options{}), inbox: server.URL(), env: programs.Environment(t), redis: server.Client()}
 	t.Cleanup(func() { _ = s.redis.Close() })
 	s.pool = s.connect(s.db)
-	_, err := pgstore.Migrate(t.Context(), s.pool, pgstore.Options{})
-	s.must(err)
 	programs.Start(t, s.env, programs.Postrider, "relay", "--db", s.db, "--to", server.URL()+"?stream="+stream, "--route", "shop", "--source", "poll", "--http", "off")
 	return s
 }
