@@ -59,8 +59,13 @@ func LockApt(ctx context.Context) (*os.File, error) {
 func AptInstall(ctx context.Context, packages ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
-	_ = aptGet(ctx, "-q", "update") // what is known already may do
-	return aptGet(ctx, append([]string{"-q", "-y", "--no-install-recommends", "install"}, packages...)...)
+	install := append([]string{"-q", "-y", "--no-install-recommends", "install"}, packages...)
+	// Updating the lists takes as long as a small installation, and one run needs many.
+	if aptGet(ctx, install...) == nil {
+		return nil
+	}
+	_ = aptGet(ctx, "-q", "update") // the next error says more
+	return aptGet(ctx, install...)
 }
 
 func aptGet(ctx context.Context, args ...string) error {
