@@ -23,8 +23,8 @@ type backfillFixture struct {
 	env  []string
 }
 
-// newBackfillFixture uses one shard, so that all messages have one order.
-func newBackfillFixture(t *testing.T) *backfillFixture {
+// emptyBackfillFixture has one shard, and no table of the application.
+func emptyBackfillFixture(t *testing.T) *backfillFixture {
 	t.Helper()
 	url := pgtemplate.Migrated(t, pgstore.Options{Shards: 1})
 	f := &backfillFixture{T: t, url: url, env: programs.Environment(t, "POSTRIDER_DB="+url, "POSTRIDER_HTTP=off")}
@@ -40,7 +40,7 @@ const capturedItems = `CREATE TABLE items (id int PRIMARY KEY, name text, note t
 // newBackfillFixture has one shard, and the table items.
 func newBackfillFixture(t *testing.T) *backfillFixture {
 	t.Helper()
-	f := newBackfillFixture(t)
+	f := emptyBackfillFixture(t)
 	f.exec(capturedItems)
 	return f
 }

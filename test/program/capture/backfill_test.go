@@ -53,7 +53,7 @@ func TestBackfillSendsEachRowLikeALiveMessage(t *testing.T) {
 
 func TestBackfillPagesByAnyKey(t *testing.T) {
 	t.Parallel()
-	f := newBackfillFixture(t)
+	f := emptyBackfillFixture(t)
 	f.exec(`CREATE SCHEMA extensions; CREATE EXTENSION citext SCHEMA extensions;
 		CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE DOMAIN feeling AS mood; CREATE TYPE pair AS (a int, b text)`)
 	f.exec(`CREATE COLLATION linguistic FROM ` + f.value(`coalesce(to_regcollation('"en-x-icu"'), '"C"')`)) // some builds lack ICU
@@ -159,7 +159,7 @@ func TestBackfillYieldsToTheHolderOfARow(t *testing.T) {
 func TestBackfillReadsEachRowOnlyAFewTimes(t *testing.T) {
 	t.Parallel()
 	const rows = 2000
-	f := newBackfillFixture(t)
+	f := emptyBackfillFixture(t)
 	f.exec(fmt.Sprintf(`CREATE TABLE items (a int, b uuid, PRIMARY KEY (a, b)) WITH (autovacuum_enabled = off);
 		ANALYZE items; INSERT INTO items SELECT n %% 2, gen_random_uuid() FROM generate_series(1, %d) AS n;
 		SELECT postrider.capture('items', 'items', '{}')`, rows))
@@ -246,7 +246,7 @@ func TestBackfillChecksTheRoutes(t *testing.T) {
 
 func TestBackfillOfPartitionsResumesUnlessATriggerWasDisabled(t *testing.T) {
 	t.Parallel()
-	f := newBackfillFixture(t)
+	f := emptyBackfillFixture(t)
 	f.exec(strings.Replace(capturedItems, "note text)", `note text) PARTITION BY RANGE (id);
 		CREATE TABLE low PARTITION OF items FOR VALUES FROM (0) TO (100)`, 1))
 	f.interrupt()

@@ -35,7 +35,7 @@ func (f *backfillFixture) followOnce(says string) {
 
 func TestAdviceForACapturedTableWithOddNames(t *testing.T) {
 	t.Parallel()
-	f := newBackfillFixture(t)
+	f := emptyBackfillFixture(t)
 	table := oddIdentifier("schema") + "." + oddIdentifier("table")
 	f.exec(`CREATE SCHEMA ` + oddIdentifier("schema") + `; CREATE TABLE ` + table + ` (id int PRIMARY KEY, ` + oddIdentifier("column") + ` text);
 		INSERT INTO ` + table + ` VALUES (1, 'a');
@@ -52,7 +52,7 @@ func TestAdviceForACapturedTableWithOddNames(t *testing.T) {
 
 func TestAdviceForAnAdoptedTableWithOddNames(t *testing.T) {
 	t.Parallel()
-	f := newBackfillFixture(t)
+	f := emptyBackfillFixture(t)
 	table, partition := oddIdentifier("table"), oddIdentifier("partition")
 	f.exec(`CREATE TABLE outbox (id bigserial PRIMARY KEY, key text, payload text, status text DEFAULT 'pending') PARTITION BY RANGE (id)`)
 	f.command(0, "", "adopt", "--table", "outbox", "--move", "--yes")

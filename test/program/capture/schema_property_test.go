@@ -44,7 +44,7 @@ type schemaRound struct {
 
 func newSchemaRound(t *testing.T, random *rand.Rand) *schemaRound {
 	r := &schemaRound{
-		backfillFixture: newBackfillFixture(t), random: random, table: "items", emptied: "0",
+		backfillFixture: emptyBackfillFixture(t), random: random, table: "items", emptied: "0",
 		columns: []string{"a", "b", "c", "d", "e", "f"}, fields: map[string]string{"a": "a", "b": "b", "c": "c", "d": "d", "e": "e"},
 	}
 	r.exec(`CREATE TABLE items (id int PRIMARY KEY, a int, b int, c int, d int, e int, f int);

@@ -39,7 +39,7 @@ func TestAFieldWhoseNameBelongsToAnotherColumnIsAFault(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			f := newBackfillFixture(t)
+			f := emptyBackfillFixture(t)
 			f.exec(`CREATE TABLE items (id int PRIMARY KEY, name text, note text); INSERT INTO items VALUES (1, 'a', 'b');
 				SELECT postrider.capture('items', 'items', '{name,note}');` + c.change)
 			const warning = "only right if consumers may see it"
