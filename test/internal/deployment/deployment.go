@@ -157,6 +157,16 @@ func (d *Deployment) Run(want int, command string, texts ...string) string {
 // Start starts a relay, and waits until it has joined the others and recorded its topics.
 func (d *Deployment) Start(flags string) *programs.Process {
 	p := programs.Start(d.T, programs.Environment(d.T), d.Binary, append(strings.Fields("relay --http 127.0.0.1:0 "+flags), "--db", d.URL)...)
+	// Only status knows which routes still lack their cursors. It is dear, so it runs when it will probably agree.
+	owner := fmt.Sprintf("-%d-", p.ID())
+	d.Await("the relay has joined", func() bool {
+		if d.number("SELECT count(*) FROM @member WHERE owner LIKE '%"+owner+"%'") == 0 {
+			return false
+		}
+		s := d.Status()
+		return !slices.ContainsFunc(s.Routes, func(r admin.RouteStatus) bool { return len(r.Shards) < s.Shards }) &&
+			slices.ContainsFunc(s.Relays, func(r admin.RelayStatus) bool { return strings.Contains(r.Owner, owner) })
+	})
 	// Tests also start relays that cannot send, so other reasons for not being ready do not count.
 	readyz := "http://" + p.Said(" http=") + "/readyz"
 	d.Await("the relay has recorded its topics", func() bool {
@@ -166,12 +176,6 @@ func (d *Deployment) Start(flags string) *programs.Process {
 		reasons, err := io.ReadAll(response.Body)
 		d.must(err)
 		return !strings.Contains(string(reasons), "starting")
-	})
-	d.Await("the relay has joined", func() bool {
-		joined := d.number(fmt.Sprintf("SELECT count(*) FROM @member WHERE owner LIKE '%%-%d-%%'", p.ID()))
-		shards := d.number("SELECT value FROM @meta WHERE name = 'shards'")
-		incomplete := d.number(fmt.Sprintf("SELECT count(*) FROM (SELECT route FROM @cursor GROUP BY route HAVING count(*) < %d) AS r", shards))
-		return joined > 0 && incomplete == 0
 	})
 	return p
 }
