@@ -31,6 +31,11 @@ download_modules() {
 	wait $! && return $code
 }
 
+# compile FLAGS_AND_PACKAGES... compiles the packages with their tests, which the go command does to export them.
+compile() {
+	go list -export -deps -test "$@" >/dev/null
+}
+
 # Tests create and delete many databases, and no test cuts the power. Memory is faster for that.
 temporary_files_in_memory() {
 	if [ -z "${TMPDIR:-}" ] && [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')" -gt 8000000 ] 2>/dev/null &&

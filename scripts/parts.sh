@@ -56,8 +56,8 @@ raced_packages() {
 	done
 }
 
-# The slow tests of these packages compute much, and run the same goroutines as their quick ones. So at the short
-# size they run without the race detector.
+# The slow tests of these packages compute much, so at the short size they run without the race detector. It still
+# watches their quick tests, and the stream in internal/postgres/wal.
 heavy_packages=$(printf '%s\n' ./relay ./internal/postgres/poll ./internal/postgres)
 
 # slow_tests FOLDER... prints a pattern for -run with the tests that call testsize.Slow for all their subtests.

@@ -24,10 +24,15 @@ export POSTRIDER_TEST_COMMIT
 export RAPID_SEED=${RAPID_SEED:-$((16#${POSTRIDER_TEST_COMMIT:0:15}))}
 
 raced=
+plain=$packages
 if [ -n "${POSTRIDER_TEST_SIZE:-}" ]; then
 	raced=$(raced_packages $packages)
 fi
-plain=$(grep -vxF "$raced" <<<"$packages")
+if [ -n "$raced" ]; then
+	plain=$(grep -vxF "$raced" <<<"$packages")
+	# Several go commands will run side by side. Each would compile what they have in common.
+	compile $packages && CGO_ENABLED=1 compile $RACE $raced || exit 1
+fi
 
 # Many packages run these programs. See test/internal/programs.
 build_programs() {
@@ -44,10 +49,11 @@ temporary_files_in_memory
 rm -rf "$events"
 mkdir -p "$events/queue"
 
-# The time that one package may take. The go command's own limit would count the wait in the queue too.
+# The time that a package's tests may take. The go command's own limit also counts the wait in the queue, so it only
+# ends what hangs outside the tests.
 case ${POSTRIDER_TEST_SIZE:-short} in
-short) timeout=30m ;;
-*) timeout=3h ;;
+short) timeout=30m with_queue=70m ;;
+*) timeout=3h with_queue=8h ;;
 esac
 
 # run_tests NAME FLAGS_AND_PACKAGES... starts the tests in the background. All runs share one queue,
@@ -60,8 +66,8 @@ run_tests() {
 	local queue="'$tools/testqueue' '$events/queue' 600ms env CGO_ENABLED=0"
 	mkfifo "$events/$name.pipe"
 	(
-		$go_test -timeout 0 -p "$(($(getconf _NPROCESSORS_ONLN) + 3))" -exec "$queue" "$@" -args -test.timeout="$timeout" |
-			tee "$events/$name.json" >"$events/$name.pipe"
+		$go_test -timeout "$with_queue" -p "$(($(getconf _NPROCESSORS_ONLN) + 3))" -exec "$queue" "$@" \
+			-args -test.timeout="$timeout" | tee "$events/$name.json" >"$events/$name.pipe"
 	) &
 	groups+=($!)
 	streams+=("$events/$name.pipe")

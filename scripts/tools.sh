@@ -3,7 +3,7 @@
 # Node.js and Python for the clients, and Java for Apache Kafka and Debezium. On Debian as root it
 # installs the compiler. Debian's versions of the others are too old, so it asks for them. The tests
 # also run without Java and Python, which skips some of them. (Tests see to PostgreSQL and a browser
-# when they first need them, in internal/servers/pgserver and test/program/browser.)
+# when they first need them, in internal/servers/pgserver and test/internal/tools.)
 set -eu
 
 if ! javac --version 2>/dev/null | awk '{ v = $2 + 0 } END { exit v < 25 }' || ! command -v mvn >/dev/null; then

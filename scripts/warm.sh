@@ -15,10 +15,8 @@ bin/test/warm servers &
 installing=$!
 trap 'kill $installing 2>/dev/null || true' EXIT
 
-raced=$(raced_packages $(folders_with_tests))
-# To export a package, the go command compiles it.
-go list -export -deps -test work >/dev/null
-CGO_ENABLED=1 go list -export -deps -test $RACE $raced >/dev/null
+compile work
+CGO_ENABLED=1 compile $RACE $(raced_packages $(folders_with_tests))
 bin/test/warm releases
 
 # Findings do not stop this script: the caches are full anyway, and `make check` reports them.

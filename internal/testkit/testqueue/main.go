@@ -29,6 +29,9 @@ const window = 2 * time.Second
 // serverExitTimeout limits the wait for the servers that end after the tests.
 const serverExitTimeout = 5 * time.Second
 
+// leakTimeout is the time after which a process that has the tests' output open counts as leaked.
+const leakTimeout = time.Minute
+
 func main() {
 	if len(os.Args) < 4 {
 		fmt.Fprintln(os.Stderr, "usage: testqueue FOLDER IDLE COMMAND [ARGUMENT ...]")
@@ -50,7 +53,7 @@ func run(folder, idle string, command []string) (code int, err error) {
 	if err := waitForTurn(folder, enoughIdle); err != nil {
 		return 0, err
 	}
-	code, cpu, err := measure(command, serverExitTimeout)
+	code, cpu, err := measure(command, serverExitTimeout, leakTimeout)
 	if err != nil {
 		return 0, err
 	}

@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"syscall"
@@ -11,16 +12,27 @@ import (
 )
 
 // measure runs a command. It returns its exit code, and the CPU time of all processes that it started.
-// After the command has ended, it waits at most orphanTimeout for the others.
-func measure(command []string, orphanTimeout time.Duration) (code int, cpu time.Duration, err error) {
+// After the command has ended, it waits at most orphanTimeout for the others. It is an error if one of them has the
+// command's output open for leakTimeout after that.
+func measure(command []string, orphanTimeout, leakTimeout time.Duration) (code int, cpu time.Duration, err error) {
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	output, printed, err := os.Pipe()
+	if err != nil {
+		return 0, 0, err
+	}
+	defer output.Close()
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, printed, printed
 	if cmd.SysProcAttr, err = supervise(); err != nil {
 		return 0, 0, err
 	}
-	if err := cmd.Start(); err != nil {
+	if err := errors.Join(cmd.Start(), printed.Close()); err != nil {
 		return 0, 0, err
 	}
+	copied := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(os.Stdout, output)
+		copied <- err
+	}()
 
 	exited := make(chan syscall.WaitStatus, 1)
 	allExited := make(chan struct{})
@@ -32,6 +44,15 @@ func measure(command []string, orphanTimeout time.Duration) (code int, cpu time.
 	select {
 	case <-allExited:
 	case <-time.After(orphanTimeout):
+	}
+
+	select {
+	case err = <-copied:
+	case <-time.After(leakTimeout):
+		err = errors.New("a process that the tests have started still runs, and has their output open")
+	}
+	if err != nil {
+		return 0, 0, err
 	}
 
 	var usage syscall.Rusage
