@@ -67,6 +67,14 @@ func TestStoredMessagesAreFinished(t *testing.T) {
 	}, allDialects...)
 }
 
+// MariaDB stands for MySQL in the other samples, but the two change tables in different ways.
+func TestStoredMessagesAreFinishedOnMySQL8(t *testing.T) {
+	t.Parallel()
+	db := released(t, latest, string(mysqltest.MySQL8))
+	migrateKeepingEveryRow(t, latest, db)
+	finishStored(t, latest, func(string) string { return db })
+}
+
 // finishStored sends the stored messages of the topic orders. as returns the database's URL for a
 // role, such as "relay".
 func finishStored(t *testing.T, version string, as func(role string) string) {

@@ -196,7 +196,7 @@ func timeZones(t *testing.T) {
 	}
 	last := len(parts) - 1
 	parts[last] = "(^due$|" + parts[last] + ")"
-	for _, zone := range []string{"Asia/Jakarta", "America/New_York", "UTC"}[:testsize.Pick(1, 3)] {
+	for _, zone := range []string{"Asia/Jakarta", "America/New_York", "UTC"}[:testsize.PickWide(1, 3)] {
 		t.Run(strings.ReplaceAll(zone, "/", " "), func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), exe, "-test.run="+strings.Join(parts, "/"), "-test.count=1", "-test.v")
 			cmd.Env = append(os.Environ(), "TZ="+zone, envZone+"="+zone)

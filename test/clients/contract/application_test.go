@@ -84,7 +84,7 @@ func testTraceAndContext(t *testing.T, db *database, w *worker) {
 
 // In CI, TestLongCallDelaysOnlyItsKeyInADeploy stops a worker with running handlers.
 func TestRunningHandlersFinishOnSIGTERM(t *testing.T) {
-	testsize.Soak(t)
+	testsize.Matrix(t)
 	each(t, everyVariant, func(t *testing.T, v variant) {
 		db := v.postgres(t)
 		billing, mail := message("billing", "a", waitFor("end"), insert), message("mail", "a", waitFor("end"), insert)

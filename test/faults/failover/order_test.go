@@ -20,7 +20,7 @@ func TestMessagesFollowTheirCommitsThroughAFailover(t *testing.T) {
 		{Lagging: true, Way: bouncer, Streaming: true},
 		{Way: twoHosts},
 	}
-	for _, r := range rounds[:testsize.Pick(2, len(rounds))] {
+	for _, r := range rounds[:testsize.PickWide(2, len(rounds))] {
 		t.Run(fmt.Sprintf("%s, lagging %t, streaming %t", r.Way, r.Lagging, r.Streaming), func(t *testing.T) {
 			t.Parallel()
 			p := newPair(t, r, nil)

@@ -174,11 +174,11 @@ func TestDirectedPlans(t *testing.T) {
 		together(t, b, names, func(t *testing.T, i int) {
 			d := plans[i]
 			isSecondBackend := b.name != inMemory.name && d.on == nil
-			if isSecondBackend && !slices.Contains(testsize.OneOf(d.name, secondBackends...), b.name) {
-				testsize.Matrix(t)
-			}
 			if isSecondBackend && d.long {
 				testsize.Soak(t)
+			}
+			if isSecondBackend && !slices.Contains(testsize.OneOf(d.name, secondBackends...), b.name) {
+				testsize.Matrix(t)
 			}
 			if isSecondBackend || d.long {
 				testsize.Slow(t)

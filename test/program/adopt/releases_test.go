@@ -137,8 +137,6 @@ func TestMappingsAreStable(t *testing.T) {
 	fixtures, releases := everyPart, []string(nil)
 	if testsize.Wide() {
 		fixtures = allFixtures(t)
-	}
-	if testsize.Wide() {
 		releases = []string{"d9bedd8", "bc988bd0", "986af91a", "a1081b10", "27ac0fd6", "4ca8aa51", "fa944883"}
 	}
 	current := adoptAll(t, programs.Postrider, fixtures)

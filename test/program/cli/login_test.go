@@ -35,7 +35,7 @@ func TestLogins(t *testing.T) {
 			noToken(t, w.run(t, "migrate", "up", "--db", db, "--direct-database", db+"&application_name=direct")).wantExit(0)
 			noToken(t, w.run(t, "status", "--db", db)).wantExit(0)
 			noToken(t, w.run(t, "adopt", "no_such_table", "--db", db)).wantExit(2, "no_such_table")
-			if kind == "command" && testsize.Pick(0, 1) == 1 { // its relays need the variable
+			if kind == "command" && testsize.Wide() { // its relays need the variable
 				noToken(t, w.run(t, "prove", "--db", db, "--rounds", "1", "--faults", "kill")).wantExit(0)
 			}
 			if kind == "rds-iam" {
