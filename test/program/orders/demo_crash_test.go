@@ -2,6 +2,7 @@ package orders
 
 import (
 	"os"
+	"os/signal"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -12,6 +13,9 @@ import (
 // A closed terminal stops the demo in order. It can send its signal twice.
 func TestDemoSurvivesAClosedTerminal(t *testing.T) {
 	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) { // under nohup, the demo would inherit that
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	dir := keepDir(t)
 	d := startDemo(t, "--keep", dir, "--orders", "30")
 	d.Said("30 orders placed")

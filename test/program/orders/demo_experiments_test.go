@@ -74,7 +74,7 @@ func TestDemoCountsAllOrdersOfAnExperiment(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, "--plain")
 	d.begin("broker-away")
-	d.shows("/", `The broker is cut off|<p class="(good|bad)">`)
+	d.shows("/", `The broker is cut off|id="outcome-broker-away"[^>]*><p class="(good|bad)">`)
 	d.post(valid).order(t)
 	meanwhile := strings.Contains(d.send(http.MethodGet, "/", "").body, "The broker is cut off") // not if this test was held up
 	var counted int
