@@ -5,10 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 )
 
 func TestOutageExpires(t *testing.T) {
+	testsize.Slow(t)
 	unavailable := refusing(outbox.Unavailable(errors.New("503")), nil)
 	for name, ownerFault := range map[string]lineFault{"on the idle relay": nil, "so a relay with a wrong secret yields": wrongToken} {
 		withCrew(t, name, func(c *crew) {

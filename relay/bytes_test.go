@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -58,6 +59,7 @@ func TestBytesInHandAreBounded(t *testing.T) {
 
 // When messages suddenly grow, one page for each shard may come in too much.
 func TestBytesInHandWhenMessagesGrow(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		store, broker := memstore.New(memstore.Options{}), membroker.New()
 		var away atomic.Bool

@@ -281,6 +281,7 @@ func (p watchedPublisher) Publish(ctx context.Context, msgs []outbox.Message) []
 
 // Destinations that are not used any more are forgotten, whatever they were like.
 func TestDestinationsAreForgotten(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		store, broker := memstore.New(memstore.Options{}), membroker.New()
 		r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{queues(&membroker.Publisher{Broker: broker, Before: func(_ context.Context, m outbox.Message) error {

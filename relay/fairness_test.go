@@ -14,6 +14,7 @@ import (
 )
 
 func TestHotKeyDelaysNoOther(t *testing.T) {
+	testsize.Slow(t)
 	withNeighbour(t, "nothing is written", func(n *neighbourhood) {
 		n.burst(2000, ofKey("hot"))
 		n.start()

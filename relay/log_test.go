@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/outdated"
 	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -83,6 +84,7 @@ func TestLogWarnsWhileAKeyIsDeniedAfterTheDestinationRecovered(t *testing.T) {
 }
 
 func TestLogFollowsAPoisonMessage(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		store, log, stop := rejecting(t, outbox.Retryable(errors.New("422 Unprocessable")))
 		enqueue(t, store, message("bad", 0))

@@ -104,6 +104,7 @@ func parkedAndBack(t *testing.T, fault fault, key func(int, int) string, mode st
 // The route reads no more once as much is parked as may be, which shows; the
 // other route goes on. When the destination is back everything arrives.
 func TestBoundOfWhatIsParked(t *testing.T) {
+	testsize.Slow(t)
 	for name, key := range map[string]func(int, int) string{"without keys": noKey, "seven keys each": someKeys} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { fillTheParking(t, key) })

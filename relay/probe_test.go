@@ -198,6 +198,7 @@ func (withoutTimeout) CallLimits(int) (int, time.Duration) { return 16, 0 }
 
 // The limits are twice the requests of version 0.4.0.
 func TestLongOutageGetsFewRequests(t *testing.T) {
+	testsize.Slow(t)
 	const length = 10 * time.Minute
 	always := func(err error) func(int64) error { return func(int64) error { return err } }
 	for _, c := range []struct {

@@ -59,6 +59,7 @@ func (n *neighbourhood) wantNoneParked() {
 }
 
 func TestNewLeaseKnowsWhyMessagesAreParked(t *testing.T) {
+	testsize.Slow(t)
 	withTenants(t, "for their turn", func(n *neighbourhood) {
 		n.burst(4000, ofTenant("big"), inASecond)
 		n.crashAfter(2 * time.Second)
@@ -91,6 +92,7 @@ func TestNewLeaseKnowsWhyMessagesAreParked(t *testing.T) {
 }
 
 func TestOwnersThatOutnumberTheCallsTakeTurns(t *testing.T) {
+	testsize.Slow(t)
 	const calls, latency = 16, 250 * time.Millisecond
 	for _, keys := range []int{40, testsize.Pick(60, 500)} {
 		withNeighbour(t, fmt.Sprint(keys, " keys"), func(n *neighbourhood) {

@@ -58,7 +58,7 @@ raced_packages() {
 
 # The slow tests of these packages compute much, so at the short size they run without the race detector. It still
 # watches their quick tests, and the stream in internal/postgres/wal.
-heavy_packages=$(printf '%s\n' ./relay ./internal/postgres/poll ./internal/postgres)
+heavy_packages=$(printf '%s\n' ./relay ./internal/postgres/poll ./internal/postgres ./store/mysqlstore ./store/sqlitestore)
 
 # slow_tests FOLDER... prints a pattern for -run with the tests that call testsize.Slow for all their subtests.
 slow_tests() {

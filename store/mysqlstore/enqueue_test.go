@@ -138,7 +138,8 @@ func TestOutboxTableRefusesWhatCannotBeDelivered(t *testing.T) {
 }
 
 func TestEnqueueLargePayloads(t *testing.T) {
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	testsize.Slow(t)
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := shopAt(t, f, mysqltest.Server(t, f, "--max-allowed-packet=1M", "--skip-log-bin", "--innodb-flush-method=nosync").Database(t))
 		s.must(s.migrate(1))
 		sized := func(n int) outbox.Message { return outbox.Message{Topic: "a", Payload: make([]byte, n)} }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestOldestDueOfMoreCursorsThanOneQueryReads(t *testing.T) {
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		const routes, shards = 20, 2
 		config := mysqltest.Database(t, f)
 		r := &leaseRig{T: t, db: mysqltest.Open(t, config)}

@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/testkit/idletest"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -60,7 +61,8 @@ func prepareObserved(t *testing.T, f mysqltest.Flavor) func(*testing.T) idletest
 }
 
 func TestIdle(t *testing.T) {
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	testsize.Slow(t)
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		idletest.Run(t, 15, func(t *testing.T) func(*testing.T) idletest.Fixture { return prepareObserved(t, f) })
 	})
 }

@@ -80,7 +80,7 @@ func TestMigrateFromSeveralProcesses(t *testing.T) {
 }
 
 func TestMigrateAfterAKillAtEachStatement(t *testing.T) {
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := emptyShop(t, f)
 		for allowed := range 100 {
 			killed := s.watched(func(string) error {
@@ -100,7 +100,7 @@ func TestMigrateAfterAKillAtEachStatement(t *testing.T) {
 
 func TestMigratePassesAFrozenClient(t *testing.T) {
 	t.Parallel()
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		t.Parallel()
 		s := emptyShop(t, f)
 		frozen := make(chan struct{})

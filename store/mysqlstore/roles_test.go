@@ -43,6 +43,7 @@ func (s *shop) as(role string) *shop {
 }
 
 func TestRolesOfRelayAndOperatorSuffice(t *testing.T) {
+	testsize.Slow(t)
 	suites := []func(*testing.T, conformance.Factory[*sql.Tx]){
 		conformance.AdminHistory[*sql.Tx], conformance.Admin[*sql.Tx], conformance.Retention[*sql.Tx], conformance.Sharing[*sql.Tx], conformance.Store[*sql.Tx],
 		conformance.Receipts[*sql.Tx],

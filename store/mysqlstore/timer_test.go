@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/internal/testkit/timertest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -21,6 +22,7 @@ import (
 
 // TestTimers gives each part only its role.
 func TestTimers(t *testing.T) {
+	testsize.Slow(t)
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		timertest.Run(t, timertest.Options{}, func(t *testing.T) timertest.Store[*sql.Tx] {
 			s := emptyShop(t, f)

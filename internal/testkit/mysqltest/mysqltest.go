@@ -27,7 +27,7 @@ const (
 	MySQL9  = mysqlserver.MySQL9
 )
 
-// EnvFlavor is the environment variable that makes Each and One use only one Flavor.
+// EnvFlavor is the environment variable that makes Each, Either and One use only one Flavor.
 const EnvFlavor = "POSTRIDER_TEST_MYSQL"
 
 var flavors = []Flavor{MariaDB, MySQL8, MySQL9, mysqlserver.MySQL80}
@@ -36,6 +36,13 @@ var flavors = []Flavor{MariaDB, MySQL8, MySQL9, mysqlserver.MySQL80}
 func Each(t *testing.T, test func(t *testing.T, f Flavor)) {
 	t.Helper()
 	run(t, testsize.Sample(flavors, MariaDB, MySQL8), test)
+}
+
+// Either is like Each, but outside the whole matrix the test's name selects one of the two. It is for tests whose
+// siblings use the same code on the other server.
+func Either(t *testing.T, test func(t *testing.T, f Flavor)) {
+	t.Helper()
+	run(t, testsize.Sample(flavors, testsize.OneOf(t.Name(), MariaDB, MySQL8)...), test)
 }
 
 // One is like Each, but uses only MariaDB outside the whole matrix. It is for expensive tests of code that

@@ -20,7 +20,7 @@ func TestHandlers(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, installedProject(t), "work.test.js", pgtest.Database(t)) })
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		runOn(t, installedProject(t), "work.test.js", mysqltest.URL(mysqltest.Database(t, f)))
 	})
 }
@@ -29,7 +29,7 @@ func TestTypedTopics(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, installedProject(t), "topics.test.js", pgtest.Database(t)) })
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		runOn(t, installedProject(t), "topics.test.js", mysqltest.URL(mysqltest.Database(t, f)))
 	})
 }
@@ -39,7 +39,7 @@ func TestGivingUpMiddlewareAndReset(t *testing.T) {
 	t.Parallel()
 	dir := installedProject(t)
 	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, dir, "one-database.js", pgtest.Database(t)) })
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		runOn(t, dir, "one-database.js", mysqltest.URL(mysqltest.Database(t, f)))
 	})
 }
@@ -113,7 +113,7 @@ func TestHandlersThatCouldFillTheirLibrarysPool(t *testing.T) {
 		shell(t, dir, `../node_modules/.bin/prisma generate`)
 		runOn(t, dir, "orm-pools.test.js", pgtest.Database(t))
 	})
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		runOn(t, installedProject(t), "orm-pools.test.js", mysqltest.URL(mysqltest.Database(t, f)))
 	})
 }

@@ -18,7 +18,7 @@ import (
 
 // This is TestKilledHandlers on MariaDB and MySQL. Here a kill can also hit the numbering.
 func TestKilledHandlersOnMySQL(t *testing.T) {
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		database := mysqltest.Database(t, f)
 		p := &path{
 			t: t, broker: handlersOnMySQL, url: database.FormatDSN(), last: map[string]int{},

@@ -67,7 +67,7 @@ func (d database) behindProxy(text string, disturb func(to net.Conn, packet []by
 
 func TestSilentConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		for name, text := range map[string]string{"request": "SELECT min(due)", "answer": "large-payload"} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -93,7 +93,7 @@ func TestSilentConnectionIsReplaced(t *testing.T) {
 
 func TestSlowReadKeepsItsConnection(t *testing.T) {
 	t.Parallel()
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		t.Parallel()
 		const lease = 2 * silentLease
 		d := migrated(t, mysqltest.Database(t, f), 1)

@@ -76,7 +76,7 @@ func each(t *testing.T, test func(*rig)) {
 		test(onPostgres(t, pgbouncer.New(t, pgtest.Database(t)).URL("default_query_exec_mode=exec")))
 	})
 	t.Run("sqlite", func(t *testing.T) { t.Parallel(); test(onSQLite(t)) })
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) { t.Parallel(); test(onMySQL(t, f)) })
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) { t.Parallel(); test(onMySQL(t, f)) })
 }
 
 func onPostgres(t *testing.T, url string) *rig {

@@ -61,7 +61,7 @@ func (b backend) storms() int {
 	case b.name == inMemory.name:
 		return b.plans() / 2
 	case b.name == sqliteFakeTime.name && !testsize.Quick():
-		return 12
+		return testsize.PickWide(4, 12)
 	}
 	return 1
 }

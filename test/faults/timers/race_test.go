@@ -50,7 +50,7 @@ func TestTimersRaceKilledRelays(t *testing.T) {
 	run(t, "postgres at repeatable read", postgres, pgstore.SQL{}, sql.LevelRepeatableRead)
 	run(t, "pgbouncer", pooled, pgstore.SQL{}, sql.LevelReadCommitted)
 	run(t, "sqlite", sqlite, sqlitestore.SQL{}, sql.LevelDefault)
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		mysql := func(t *testing.T) string { return mysqltest.URL(mysqltest.Database(t, f)) }
 		run(t, "repeatable read", mysql, mysqlstore.SQL{}, sql.LevelRepeatableRead)
 		if testsize.Wide() {

@@ -22,6 +22,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -48,11 +49,27 @@ type Outbox struct {
 	inserter outbox.Inserter[*sql.Tx]
 }
 
-// OnBoth runs a test on PostgreSQL and on SQLite.
-func OnBoth(t *testing.T, test func(*testing.T, *Outbox)) {
+// OnBoth runs a test on PostgreSQL and on SQLite. It is for tests in which the store matters.
+func OnBoth(t *testing.T, test func(*testing.T, *Outbox)) { on(t, both, test) }
+
+// OnOne is like OnBoth, but uses one of them outside the whole matrix.
+func OnOne(t *testing.T, test func(*testing.T, *Outbox)) {
+	on(t, testsize.OneOf(t.Name(), both...), test)
+}
+
+var both = []string{"postgres", "sqlite"}
+
+func on(t *testing.T, stores []string, test func(*testing.T, *Outbox)) {
 	t.Parallel()
-	t.Run("postgres", func(t *testing.T) { test(t, Postgres(t, pgtemplate.Migrated(t, pgstore.Options{}))) })
-	t.Run("sqlite", func(t *testing.T) { test(t, SQLite(t)) })
+	for _, store := range stores {
+		t.Run(store, func(t *testing.T) {
+			if store == "sqlite" {
+				test(t, SQLite(t))
+			} else {
+				test(t, Postgres(t, pgtemplate.Migrated(t, pgstore.Options{})))
+			}
+		})
+	}
 }
 
 // Postgres creates the tables in a database.

@@ -86,7 +86,7 @@ func (b *tab) agrees(o *incident.Outbox) {
 
 // An operator retries one of three groups, discards another, and releases a key.
 func TestDashboardClearsAnIncident(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		o.Relay("one")
 		o.Fail(2000)
 		o.Mended.Store(true) // so a wrong message would go, too
@@ -158,7 +158,7 @@ func TestDashboardNamesABrokenBroker(t *testing.T) {
 }
 
 func TestDashboardPauseOutlastsARestart(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		const token = "sixteen-characters"
 		env := programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_DASHBOARD_TOKEN="+token)
 		start := func() *programs.Process {

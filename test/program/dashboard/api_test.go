@@ -81,7 +81,7 @@ func TestEveryOperation(t *testing.T) {
 }
 
 func TestWrongRequests(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		o.Relay("one")
 		c := newClient(t, o.Dashboard(dashboard.Config{}))
 		for code, requests := range map[int]map[string]string{
@@ -131,7 +131,7 @@ func (s steppedStore) Change(ctx context.Context, op admin.Operation, entry *adm
 }
 
 func TestActionShowsProgressAndStops(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		o.Relay("one")
 		all := testsize.Pick(2100, 10_000)
 		o.Fail(all)

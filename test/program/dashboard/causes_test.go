@@ -29,7 +29,7 @@ func (c *client) confirmation(order string) (path, page string) {
 }
 
 func TestNoRelayIsOneProblem(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		c := newClient(t, o.Dashboard(dashboard.Config{}))
 		stop := o.Relay("one")
 		c.page("relays", 200, "4 of 4 shards of billing, 4 of 4 shards of orders")
@@ -49,7 +49,7 @@ func TestNoRelayIsOneProblem(t *testing.T) {
 }
 
 func TestPauseComesBeforeItsEffects(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		c := newClient(t, o.Dashboard(dashboard.Config{}))
 		o.Relay("one")
 		o.Fail(20)
@@ -76,7 +76,7 @@ func TestPauseComesBeforeItsEffects(t *testing.T) {
 }
 
 func TestReleaseSaysHowManyAreSent(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		c := newClient(t, o.Dashboard(dashboard.Config{}))
 		o.Relay("one")
 		o.Poison(incident.Order("k"), "no")

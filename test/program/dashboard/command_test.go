@@ -14,7 +14,7 @@ import (
 )
 
 func TestCommandsServeTheDashboard(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		env := programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_TO=stdout:", programs.WithToken)
 		start := func(args ...string) *programs.Process {
 			return programs.Start(t, env, programs.Postrider, append(args, "--http", "127.0.0.1:0")...)
@@ -40,7 +40,7 @@ func TestCommandsServeTheDashboard(t *testing.T) {
 }
 
 func TestCommandLineShowsTheSame(t *testing.T) {
-	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+	incident.OnOne(t, func(t *testing.T, o *incident.Outbox) {
 		o.Relay("one")
 		o.Fail(20)
 		o.Poison(incident.Order("k\x1b[2J"), "try later")

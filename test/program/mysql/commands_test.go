@@ -60,7 +60,7 @@ func TestEachRoleRunsItsCommands(t *testing.T) {
 
 func TestTheStartOfTheManual(t *testing.T) {
 	t.Parallel()
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := open(t, mysqltest.Database(t, f))
 		page, err := os.ReadFile("../../../docs/operate/mysql.md")
 		s.must(err)

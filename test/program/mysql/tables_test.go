@@ -10,7 +10,7 @@ import (
 
 func TestADroppedTableIsNamed(t *testing.T) {
 	t.Parallel()
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := open(t, mysqltest.Database(t, f))
 		s.run(0, "migrate up --shards 1")
 		s.exec("DROP TABLE postrider_outbox")
@@ -22,7 +22,7 @@ func TestADroppedTableIsNamed(t *testing.T) {
 
 func TestFromAnInboxToUninstalling(t *testing.T) {
 	t.Parallel()
-	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := open(t, mysqltest.Database(t, f))
 		s.run(0, "migrate up --inbox-only")
 		s.run(0, "migrate status", "inbox only")
