@@ -28,7 +28,7 @@ func TestSoak(t *testing.T) {
 	t.Cleanup(func() { t.Logf("%d relays were killed, and PostgreSQL crashed %d times", kills.Load(), crashes.Load()) })
 	for i, broker := range []string{"sqs", "kafka, fenced", "nats", "redis", "rabbitmq", "kafka"} {
 		for j, source := range []string{"sqlite", "poll", "wal"} {
-			if !full && (i%3 != j || broker == "kafka") { // Kafka has a test of its own
+			if !testsize.Wide() && (i%3 != j || broker == "kafka") { // Kafka has a test of its own
 				continue
 			}
 			t.Run(broker+"/"+source, func(t *testing.T) {
