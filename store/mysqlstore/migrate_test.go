@@ -80,7 +80,7 @@ func TestMigrateFromSeveralProcesses(t *testing.T) {
 }
 
 func TestMigrateAfterAKillAtEachStatement(t *testing.T) {
-	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := emptyShop(t, f)
 		for allowed := range 100 {
 			killed := s.watched(func(string) error {

@@ -106,7 +106,7 @@ func TestLeasesDoNotDeadlockEachOther(t *testing.T) {
 // The server has unusual defaults, and nobody else uses it. So its counters show the store's work.
 func TestWorkDoesNotGrowWithParkedMessages(t *testing.T) {
 	testsize.Slow(t)
-	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		server := mysqltest.Server(t, f, "--sql-mode=ANSI,NO_BACKSLASH_ESCAPES", "--transaction-isolation=SERIALIZABLE",
 			"--character-set-server=latin1", "--default-time-zone=-08:00",
 			"--optimizer-switch=index_condition_pushdown=off") // the counters miss the rows that an index filters out

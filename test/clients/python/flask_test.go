@@ -52,7 +52,7 @@ func TestAmbientSessions(t *testing.T) {
 // The package does not take these sessions as a transaction, but must leave them working.
 func TestSessionsOfAnOldSQLAlchemy(t *testing.T) {
 	testsize.Slow(t)
-	for _, version := range testsize.Sample([]string{"1.3.24", "1.4.54"}, "1.4.54") {
+	for _, version := range []string{"1.3.24", "1.4.54"} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			python, dir := pyclient.Python(t), t.TempDir()

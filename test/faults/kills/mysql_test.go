@@ -16,7 +16,7 @@ import (
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
-// This is TestKilledHandlers on MariaDB and MySQL. Here a kill can also hit the numbering.
+// This is TestKilledHandlers on MariaDB or MySQL. Here a kill can also hit the numbering.
 func TestKilledHandlersOnMySQL(t *testing.T) {
 	mysqltest.Either(t, func(t *testing.T, f mysqltest.Flavor) {
 		database := mysqltest.Database(t, f)
