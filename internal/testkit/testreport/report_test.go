@@ -158,7 +158,7 @@ func TestFails(t *testing.T)  { t.Run("sub", func(t *testing.T) { t.Error("wrong
 	}
 	cmd := exec.Command("go", "test", "-json", "./...")
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod")
+	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod "+os.Getenv("GOFLAGS")) // or the standard library is compiled again
 	stdout, err := cmd.Output()
 	if err == nil {
 		t.Fatal("the made-up tests passed")
