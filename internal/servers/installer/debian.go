@@ -60,7 +60,7 @@ func AptInstall(ctx context.Context, packages ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
 	install := append([]string{"-q", "-y", "--no-install-recommends", "install"}, packages...)
-	// Updating the lists takes as long as a small installation, and one run needs many.
+	// One run of the tests installs many packages, and needs new lists at most once.
 	if aptGet(ctx, install...) == nil {
 		return nil
 	}
