@@ -14,7 +14,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
@@ -28,8 +28,7 @@ var formats = template.FuncMap{
 	"capital":     capital,
 	"cause":       adminview.Cause,
 	"class":       adminview.Class,
-	"reason":      adminview.ReasonFirst,
-	"leftCall":    stored.IsLeftCall,
+	"reason":      errortext.ReasonFirst,
 	"steps":       adminview.Steps,
 	"aroundFlags": aroundFlags,
 	"words":       commandWords,

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/storage/errortext"
 )
 
 func TestCommandsBreakOnlyBetweenWords(t *testing.T) {
@@ -29,7 +29,7 @@ func TestTheReasonOfAnErrorComesFirst(t *testing.T) {
 		answered + `"{\"cut`:     `400 Bad Request: {"cut, from http://h/in`,
 		"no leader":              "no leader",
 	} {
-		if got := adminview.ReasonFirst(text); got != want {
+		if got := errortext.ReasonFirst(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}

@@ -94,7 +94,7 @@ func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, e
 	hidden := s.rule(ctx, readRoutes)
 	for i := range w.Items {
 		if m := &w.Items[i]; hidden(m.Place, m.Topic, m.Route) != "" {
-			m.Error = adminview.HideError(status.Route(m.Route), m.Error)
+			m.Error = adminview.HideError(status.Route(m.Route), m.Wait.Reason, m.Error)
 		}
 	}
 	return w, err

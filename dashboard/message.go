@@ -12,6 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
@@ -87,11 +88,11 @@ func (m *message) hide(routes *admin.Status) {
 	m.Payload, m.PayloadText, m.Headers = []byte{}, nil, names
 	for i := range m.Routes {
 		r := &m.Routes[i]
-		r.Error = adminview.HideError(routes.Route(r.Route), r.Error)
+		r.Error = adminview.HideError(routes.Route(r.Route), r.Wait.Reason, r.Error)
 	}
 	for i := range m.History.Attempts {
 		a := &m.History.Attempts[i]
-		a.Error = adminview.HideError(routes.Route(a.Route), a.Error)
+		a.Error = adminview.HideError(routes.Route(a.Route), waits.None, a.Error)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 )
 
 // This file has the lists that the pages and the API share.
@@ -90,7 +90,7 @@ func (d *Dashboard) readChecks(ctx context.Context, _ url.Values) (checkList, er
 	if len(d.config.HidePayloads) > 0 {
 		checks = slices.Clone(checks)
 		for i := range checks {
-			checks[i].Text = stored.HideReceiversWords(checks[i].Text)
+			checks[i].Text = errortext.HideReceiversWords(checks[i].Text)
 		}
 	}
 	return checkList{checks}, err

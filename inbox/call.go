@@ -42,7 +42,9 @@ func callOf(ctx context.Context) *call {
 func (p *publisher) call(ctx context.Context, m outbox.Message, batch *contract.Batch) error {
 	c := &call{publisher: p, progress: contract.ProgressOf(ctx), batch: batch, abandoned: make(chan error, 1)}
 	if callOf(ctx) != nil { // another handler calls this one, so the relay's call has started
-		ctx = contract.WithStartCheck(ctx, func() error { return nil })
+		started := contract.CallOf(ctx)
+		started.MayStart = nil
+		ctx = contract.WithCall(ctx, started)
 	}
 	ctx = context.WithValue(contract.WithHandler(ctx), callKey{}, c)
 	returned := make(chan error, 1)

@@ -44,7 +44,7 @@ func publishOne(ctx context.Context, p outbox.Publisher) error {
 func TestTimeoutDoesNotCountTheWaitForAConnection(t *testing.T) {
 	inService(t, func(s *service) {
 		var progress contract.Progress
-		ctx := contract.WithProgress(s.Context(), &progress)
+		ctx := contract.WithCall(s.Context(), contract.Call{Progress: &progress})
 		publisher := func(wait time.Duration) outbox.Publisher {
 			billing := inbox.New(queued{memstore.Inbox{Store: s.store}, time.Now().Add(wait)}, "billing", inbox.Options{Logger: slog.New(slog.DiscardHandler)})
 			return billing.Publisher(func(ctx context.Context, _ *memstore.Tx, _ outbox.Message) error {

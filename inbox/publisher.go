@@ -175,7 +175,7 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message, batch *contra
 		return outbox.Unsent(outbox.Unavailable(fmt.Errorf(
 			"inbox: %d abandoned calls of handler %q have not returned: make it return when its context ends, and restart the process", n, p.inbox.Name)))
 	}
-	if p.inbox.Reserve != nil && !contract.HasReservation(ctx) {
+	if p.inbox.Reserve != nil && !contract.CallOf(ctx).Reserved {
 		progress := contract.ProgressOf(ctx)
 		progress.SetWaiting(true)
 		release, err := p.inbox.Reserve(ctx)

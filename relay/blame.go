@@ -176,7 +176,7 @@ func (d *destination) hasOtherMessages(c *call) bool {
 // there are, the longer each one waits. Requires route.mu.
 func (w *worker) parkSuspect(it *item, q *sendQueue, err error, wait time.Duration) {
 	wait = max(wait, spill.Wait(len(w.suspects), false))
-	w.parkFor(it, q.reason(spill.Refusal, spill.AnyFlow), describe(err), backoff.Jittered(wait))
+	w.parkFor(it, q.reason(spill.Refusal, spill.AnyFlow), storage.Outcome{RetryAfter: backoff.Jittered(wait), Error: describe(err)})
 }
 
 // forgetSuspect forgets the refusals of a message that will not come again. Requires route.mu.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -73,7 +73,7 @@ func TestAnotherRelayContinuesToGiveUp(t *testing.T) {
 }
 
 func TestNeitherFewerAttemptsNorAnErrorsWordsGiveAMessageUp(t *testing.T) {
-	for _, text := range []string{"refused", stored.GivingUpAfter("refused", "")} {
+	for _, text := range []string{"refused", `its give-up function is next, after the error "refused"`} {
 		synctest.Test(t, func(t *testing.T) {
 			store := memstore.New(memstore.Options{Shards: 1})
 			enqueue(t, store, message("k", 1))
@@ -156,7 +156,9 @@ func TestAnOldBacklogWaitsForItsFunctionAndSplitsNoBatch(t *testing.T) {
 		h := &eventHandler{batchSize: 100, events: &contract.Events{Taken: []contract.Event{contract.EventOf(&backlog[0])}}}
 		h.serve(t, store, relay.Route{Concurrency: 1}, 59*time.Minute)
 		parked := store.Parked("charge")
-		hasSpent := slices.ContainsFunc(parked, func(p memstore.Parked) bool { return p.Attempts > 0 || !strings.Contains(p.Error, stored.NoFunction) })
+		hasSpent := slices.ContainsFunc(parked, func(p memstore.Parked) bool {
+			return p.Attempts > 0 || !strings.Contains(p.Error, errortext.NoFunction)
+		})
 		if len(h.handled) > 20 || len(parked) != 200 || hasSpent {
 			t.Errorf("the calls have %v messages, and %d wait; one has spent an attempt: %t", h.handled, len(parked), hasSpent)
 		}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
@@ -37,7 +37,7 @@ func (w *worker) inheritHeld() {
 	if !w.order.hold || !w.r.keyed || len(w.lease.ClosedKeys()) == 0 {
 		return
 	}
-	w.spill.listParked(outbox.StateFailed, defaults.ParkedPending, func(row contract.ParkedRow) {
+	w.spill.listParked(outbox.StateFailed, defaults.ParkedPending, func(row storage.ParkedRow) {
 		if c := w.order.closed[row.Key]; c != nil && row.Closes {
 			c.failed = append(c.failed, row.Seq)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/waits"
 )
 
 // After a discard or an error, a relay usually holds the shard of its own left calls again. That lease learns their results
@@ -109,5 +110,5 @@ func (l *leftCalls) wakeHolder() {
 	}
 }
 
-// isOwnMarker reports whether this process has written a marker.
-func (r *Relay) isOwnMarker(text string) bool { return strings.Contains(text, r.nonce) }
+// isOwnCall reports whether this process has left the call behind.
+func (r *Relay) isOwnCall(c waits.Call) bool { return strings.HasPrefix(c.Token, r.nonce) }

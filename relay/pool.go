@@ -81,18 +81,15 @@ func (p *handlerPool) take(ctx context.Context) (taken reservation) {
 	return taken
 }
 
-// inContext returns the context of the handler's call.
-func (res reservation) inContext(ctx context.Context) context.Context {
-	if res.release != nil {
-		ctx = contract.WithReservation(ctx)
-	}
+// progress returns what takes the reports of the handler's call, or nil. ctx is that call's.
+func (res reservation) progress(ctx context.Context) *contract.Progress {
 	if res.ticket == nil {
-		return ctx
+		return nil
 	}
 	if deadline, ok := ctx.Deadline(); ok {
 		res.ticket.Progress.SetDeadline(deadline)
 	}
-	return contract.WithProgress(ctx, &res.ticket.Progress)
+	return &res.ticket.Progress
 }
 
 // cancelled notes that the handler should return now.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
@@ -39,7 +39,7 @@ func (r *route) receiptsOf(outcomes []storage.Outcome) (receipts []storage.Recei
 	labels := map[string]string{}
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.State != outbox.StateSent || o.Delivery.Error == stored.CallSucceeded { // a left call stores its own receipt
+		if o.State != outbox.StateSent || o.Delivery.Wait.Reason == waits.Succeeded { // a left call stores its own receipt
 			continue
 		}
 		name := r.destinationOf(&o.Delivery.Message)

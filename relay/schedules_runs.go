@@ -57,12 +57,10 @@ func (w *worker) isSuperseded(it *item) bool {
 	if !isRun {
 		return false
 	}
-	hasBegun := d.Attempts > 0 || d.WasInterrupted() || it.failure != nil
 	mayHaveCrashed := w.lease.Deaths() > 0 && w.firstRuns[d.Message.Topic] == d.Seq
-	// Retried is also true after a snooze, and ends when the run is parked again. One that had ended stays without a place.
-	isAskedFor := d.Retried || d.Place == storage.PlaceNone || d.Message.Replay != 0
+	isAskedFor := d.Place == storage.PlaceNone // an operator has replayed it, or retried it after its end
 	newest := w.r.relay.schedules.newest.note(d.Message.Topic, at, w.lease.StoreTime())
-	return !hasBegun && !mayHaveCrashed && !isAskedFor && newest.After(at)
+	return !d.Begun && !mayHaveCrashed && !isAskedFor && newest.After(at)
 }
 
 // wouldOverlapRun reports whether the message is a run, and one in its key's other line has its turn, or is in the batch of

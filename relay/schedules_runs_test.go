@@ -70,6 +70,32 @@ func TestASnoozedRunHasBegun(t *testing.T) {
 	})
 }
 
+// The stop sets the run aside without a result, because it cancels its second call before anything is sent.
+func TestASnoozedRunStaysBegun(t *testing.T) {
+	withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+		var calls atomic.Int64
+		config := f.config("1,2 * * * *")
+		config.Routes[0].Publisher = cancellable{func(ctx context.Context, m outbox.Message) error {
+			err := f.handle(ctx, nil, m)
+			switch calls.Add(1) {
+			case 1:
+				return outbox.Snooze(50*time.Second, nil)
+			case 2:
+				<-ctx.Done()
+				return outbox.Unsent(outbox.Unavailable(ctx.Err()))
+			}
+			return err
+		}}
+		config.Drain = time.Second
+		stop := f.start(config)
+		time.Sleep(125 * time.Second)
+		stop()
+		f.start(config)
+		time.Sleep(time.Minute)
+		f.wantRuns("00:01, 00:01, 00:01, 00:02")
+	})
+}
+
 // The worker has no schedule, so it learns of the newer runs only from their messages.
 func TestAWorkerThatWasAwayGetsOnlyTheNewestRun(t *testing.T) {
 	withSchedules(t, func(t *testing.T, f *scheduleFixture) {

@@ -115,7 +115,7 @@ func (r *route) logFailed() {
 	}
 	d := &o.Delivery
 	r.log.Warn("messages failed and are not retried automatically; they stay in the outbox", "count", count, "shard", shard, "seq", d.Seq, "id", d.Message.ID,
-		"topic", d.Message.Topic, "attempts", o.Attempts, "error", o.Error,
+		"topic", d.Message.Topic, "attempts", o.Attempts, "error", o.Text(),
 		"fix", r.failedFix(keyed))
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -107,7 +106,7 @@ func checkLastErrors(t *testing.T, d database, many int) {
 	for _, c := range []struct{ name, values, want string }{
 		{"pending", `'pending', 0, ''`, ""},
 		{"queued by an operator", `'retrying', 0, 'refused'`, ""},
-		{"snoozed", `'retrying', 1, '` + statecount.SnoozeMarker + `'`, statecount.SnoozeMarker},
+		{"snoozed", `'retrying', 1, 'snoozed for 1s'`, "snoozed for 1s"},
 		{"rejected", `'retrying', 1, 'refused'`, "refused"},
 	} {
 		small, large := status(few, c.values, c.want), status(many, c.values, c.want)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
@@ -21,7 +21,7 @@ import (
 )
 
 // errGone has one text for all messages, so that they form one group of failures.
-var errGone = errors.New(stored.WebhookAnswer("410 Gone", "") + ", so no more messages are sent to this URL; once it is available again, retry the failed messages to resume delivery")
+var errGone = errors.New(errortext.WebhookAnswer("410 Gone", "") + ", so no more messages are sent to this URL; once it is available again, retry the failed messages to resume delivery")
 
 const (
 	longestRetryAfter = time.Hour
@@ -97,12 +97,12 @@ func (c *call) describe(response *http.Response, body []byte) error {
 		return strconv.Quote(clean.Cut(strings.Join(strings.Fields(c.hide(text)), " "), shownBody))
 	}
 	if to, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
-		return errors.New(stored.WebhookRedirect(status, quote(brokerurl.ShownWebhook(to.String()))) + ": redirects are not followed, so write the final URL")
+		return errors.New(errortext.WebhookRedirect(status, quote(brokerurl.ShownWebhook(to.String()))) + ": redirects are not followed, so write the final URL")
 	}
 	if words := quote(string(body)); words != `""` {
-		return errors.New(stored.WebhookAnswer(status, words))
+		return errors.New(errortext.WebhookAnswer(status, words))
 	}
-	return errors.New(stored.WebhookAnswer(status, ""))
+	return errors.New(errortext.WebhookAnswer(status, ""))
 }
 
 // retryAfter reads the header Retry-After: a number of seconds, or a date (RFC 9110, 10.2.3). A date

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -225,7 +226,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	var failed error
 	missing, err := from.walk(ctx, r.Filter, nil, func() int { return MaxOperation }, func(end Ref, w Window) bool {
 		if asked.Cause != "" && asked.CauseText == "" && len(w.Items) > 0 {
-			asked.CauseText = causeText(w.Items[0].Error)
+			asked.CauseText = errortext.Cause(w.Items[0].Error)
 			if w.Items[0].Queued {
 				asked.CauseText = queuedText
 			}

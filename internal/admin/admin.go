@@ -31,6 +31,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/timers"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -312,6 +313,8 @@ type Standing struct {
 	// Class is the class of the last error, such as "permanent" or "retryable". It is empty if the
 	// error did not come from an attempt, or if its class was not recorded.
 	Class string `json:"class,omitempty"`
+	// Wait says why the message waits. Error has the same in words.
+	Wait waits.Wait `json:"-"`
 	// DueAt is when the message is sent or tried again. It is zero if this does not depend
 	// on the time.
 	DueAt time.Time `json:"due_at,omitzero"`

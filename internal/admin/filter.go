@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -156,7 +157,7 @@ func (f *Filter) byError() bool { return f.Error != "" || f.Cause != "" }
 // fits applies the fields of byAdmin that need neither a topic matcher nor the content, to a message or a timer.
 func (f *Filter) fits(m *Item) bool {
 	switch {
-	case f.Error != "" && !strings.Contains(strings.ToLower(m.Error), strings.ToLower(f.Error)):
+	case f.Error != "" && !errortext.Contains(m.Error, f.Error):
 		return false
 	case f.Cause != "" && f.Cause != m.Cause():
 		return false

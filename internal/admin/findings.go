@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
@@ -67,6 +68,8 @@ type Finding struct {
 	// Error is the error message from the broker or the database. Text ends with them. It may be
 	// empty.
 	Error string `json:"error,omitempty"`
+	// Reason is that of the Error, if it is a message's.
+	Reason waits.Reason `json:"-"`
 	// Mend is the SQL statement that fixes the problem. It is empty if there is none.
 	Mend string `json:"mend,omitempty"`
 	// Sentences are the part of Text between the Title and the Error. ErrorLabel introduces the Error there.

@@ -3,7 +3,7 @@ package admin
 import (
 	"slices"
 
-	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 )
@@ -16,7 +16,8 @@ func (r routeCheck) failed() []Finding {
 	if c.Count == 0 {
 		return nil
 	}
-	f := Finding{Kind: KindFailed, Bad: true, Since: c.Oldest, Error: r.lastErrorOf(outbox.StateFailed)}
+	f := Finding{Kind: KindFailed, Bad: true, Since: c.Oldest}
+	f.Error, f.Reason = r.lastErrorOf(outbox.StateFailed)
 	f.Title = messages(c.Count, c.AtLeast) + " failed" + r.Held.titleEnd(c.Count)
 	f.describe(r.Held.waiting(), phrase.Fact("Failed messages are kept, but are not retried automatically."), phrase.Figure(r.Dropped.text()))
 	if r.Held.Messages > 0 {
@@ -25,7 +26,7 @@ func (r routeCheck) failed() []Finding {
 	switch {
 	case r.Dropped != nil:
 		f.advise(r.droppedSteps(c.Count)...)
-	case f.Error == coverage.DroppedError: // the store could not count them in time
+	case f.Reason == waits.TopicDropped: // the store could not count them in time
 		f.advise(phrase.Say("Their topic was removed from the route. Find out which of them still have to be sent."),
 			r.command("list", "--state failed --group", "shows which of them no route has sent"))
 	case r.Held.Keys > 0:
@@ -59,7 +60,7 @@ func (r routeCheck) retrying() (all []Finding) {
 	switch {
 	case r.rejected() > 0:
 		all = append(all, r.retriedAfterError(c))
-	case c.Snoozed > 0 && !lacksFunction(c.LastError): // noFunction reports that
+	case c.Snoozed > 0 && c.LastReason != waits.NoFunction: // noFunction reports that
 		all = append(all, r.snoozed(c))
 	}
 	if c.Queued > 0 {
@@ -69,7 +70,8 @@ func (r routeCheck) retrying() (all []Finding) {
 }
 
 func (r routeCheck) retriedAfterError(c StateCount) Finding {
-	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest, Error: r.lastErrorOf(outbox.StateRetrying)}
+	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest}
+	f.Error, f.Reason = r.lastErrorOf(outbox.StateRetrying)
 	f.Title = messagesAre(r.rejected(), c.AtLeast) + " being retried after an error"
 	if r.Paused || r.Orphaned {
 		f.Title = messagesAre(r.rejected(), c.AtLeast) + " waiting to be retried after an error"
@@ -85,7 +87,8 @@ func (r routeCheck) retriedAfterError(c StateCount) Finding {
 }
 
 func (r routeCheck) snoozed(c StateCount) Finding {
-	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest, Error: r.lastErrorOf(outbox.StateRetrying)}
+	f := Finding{Kind: KindRetrying, Bad: r.tooOld(c.Oldest), Since: c.Oldest}
+	f.Error, f.Reason = r.lastErrorOf(outbox.StateRetrying)
 	f.Title = messagesAre(c.Snoozed, c.AtLeast) + " snoozed"
 	who := "destination"
 	if r.runsHandler() {
@@ -136,9 +139,10 @@ func (r routeCheck) expired() []Finding {
 }
 
 // lastErrorOf returns the route's last error if the store gives none by state.
-func (r *RouteStatus) lastErrorOf(state outbox.State) string {
+func (r *RouteStatus) lastErrorOf(state outbox.State) (string, waits.Reason) {
 	if slices.ContainsFunc(r.Parked, func(c StateCount) bool { return c.LastError != "" }) {
-		return r.parked(state).LastError
+		c := r.parked(state)
+		return c.LastError, c.LastReason
 	}
-	return r.LastError
+	return r.LastError, r.LastReason
 }

@@ -3,26 +3,24 @@ package admin
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 )
 
 const (
-	// noFunctionSample is how many messages of one state and shard are searched for stored.NoFunction.
+	// noFunctionSample is how many messages of one state and shard are searched for waits.NoFunction.
 	noFunctionSample = 200
 	// noFunctionTimeout limits that search, for all routes together.
 	noFunctionTimeout = time.Second
 	// givenUpShown is how long the note on messages that were given up outlasts the last one.
 	givenUpShown = 24 * time.Hour
 )
-
-// lacksFunction reports whether an error says that the handler has no function for a message's type.
-func lacksFunction(err string) bool { return strings.Contains(err, stored.NoFunction) }
 
 // findMissingFunctions sets StateCount.NoFunction. A store reports only the last error of a state, so the
 // handler's other errors would hide a missing function.
@@ -34,7 +32,7 @@ func (a *Admin) findMissingFunctions(ctx context.Context, s *Status) {
 		hasHandler := r.runsHandler() || slices.ContainsFunc(r.Traffic, func(t RelayTraffic) bool { return t.Calls != nil })
 		for j, c := range r.Parked {
 			hasErrors := (c.State == outbox.StateRetrying || c.State == outbox.StateFailed) && c.Count > c.Queued
-			if !hasErrors || !hasHandler || lacksFunction(c.LastError) {
+			if !hasErrors || !hasHandler || c.LastReason == waits.NoFunction {
 				continue
 			}
 			if m := a.firstWithoutFunction(ctx, r, c.State); m != nil {
@@ -55,7 +53,7 @@ func (a *Admin) firstWithoutFunction(ctx context.Context, r *RouteStatus, state 
 		}
 		for _, m := range w.Items {
 			m.setQueued()
-			if !m.Queued && lacksFunction(m.Error) {
+			if !m.Queued && m.Wait.Reason == waits.NoFunction {
 				return &m
 			}
 		}
@@ -65,7 +63,7 @@ func (a *Admin) firstWithoutFunction(ctx context.Context, r *RouteStatus, state 
 
 // missingFunction returns the error of a message of this state that has no function, or "", and when it was due.
 func (c StateCount) missingFunction() (err string, since time.Time) {
-	if lacksFunction(c.LastError) {
+	if c.LastReason == waits.NoFunction {
 		return c.LastError, c.Oldest
 	}
 	return c.NoFunction, c.NoFunctionSince
@@ -75,7 +73,7 @@ func (c StateCount) missingFunction() (err string, since time.Time) {
 // That is normal while a deploy adds the function, so waiting messages get the time of a rollout.
 func (r routeCheck) noFunction() []Finding {
 	const cause = ", because it has no function for their type"
-	selection := cmdline.Flag("error", stored.NoFunction)
+	selection := cmdline.Flag("error", errortext.NoFunction)
 	fix := phrase.Say("Deploy a function for the type, or ignore the type with the option that the error names.")
 	f := Finding{Kind: KindNoFunction}
 	if f.Error, f.Since = r.parked(outbox.StateFailed).missingFunction(); f.Error != "" {
@@ -84,7 +82,7 @@ func (r routeCheck) noFunction() []Finding {
 		f.advise(fix, r.command("retry", "--state failed "+selection, "afterwards"))
 	} else if f.Error, f.Since = r.parked(outbox.StateRetrying).missingFunction(); f.Error != "" {
 		f.Title, f.Bad = "messages wait"+cause, Age(f.Since, r.now) > max(r.maxAge, longestRollout)
-		f.Error = f.Error[strings.Index(f.Error, stored.NoFunction):] // without the snooze
+		f.Error = errortext.WithoutSnooze(f.Error)
 		f.describe(phrase.Figure("One has been waiting for "+r.age(f.Since)+"."),
 			phrase.Fact("After an hour, such a message begins to use up its attempts, and then fails."), r.blocked())
 		if !f.Bad {

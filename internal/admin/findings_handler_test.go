@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -14,14 +15,17 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
-const noFunction = stored.NoFunction + ` topic "orders", type "refunded": deploy one, or add the option ignore=["refunded"]`
+var (
+	errNoFunction = fmt.Errorf(`%w topic "orders", type "refunded": deploy one, or add the option ignore=["refunded"]`, contract.ErrNoFunction)
+	noFunction    = errNoFunction.Error()
+)
 
 // answersByType is a publisher with an error for each type.
 type answersByType map[string]error
@@ -82,7 +86,7 @@ func findingOfKind(s *admin.Status, kind admin.Kind) admin.Finding {
 
 func TestAMissingFunctionIsANoteDuringARollout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		status := runHandler(t, answersByType{"refunded": outbox.Snooze(10*time.Second, errors.New(noFunction))},
+		status := runHandler(t, answersByType{"refunded": outbox.Snooze(10*time.Second, errNoFunction)},
 			outbox.Message{Key: "1", Type: "refunded"}, outbox.Message{Key: "1", Type: "closed"})
 		for range 9 {
 			time.Sleep(time.Minute)
@@ -99,8 +103,8 @@ func TestAMissingFunctionIsANoteDuringARollout(t *testing.T) {
 
 func TestOtherErrorsDoNotHideAMissingFunction(t *testing.T) {
 	for title, answers := range map[string]answersByType{
-		"messages wait":        {"refunded": outbox.Snooze(10*time.Second, errors.New(noFunction)), "paid": outbox.Retryable(errors.New("locked"))},
-		"messages have failed": {"refunded": outbox.Permanent(errors.New(noFunction)), "paid": outbox.Permanent(errors.New("invalid"))},
+		"messages wait":        {"refunded": outbox.Snooze(10*time.Second, errNoFunction), "paid": outbox.Retryable(errors.New("locked"))},
+		"messages have failed": {"refunded": outbox.Permanent(errNoFunction), "paid": outbox.Permanent(errors.New("invalid"))},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			status := runHandler(t, answers, outbox.Message{Key: "1", Type: "refunded"}, outbox.Message{Key: "2"},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
@@ -119,7 +120,7 @@ func (r routeCheck) stalledShards() []Finding {
 	var troubles []storage.Trouble
 	var shards []int
 	for _, t := range r.Troubles {
-		afterErasure := t.Error == stored.ErasedError && !r.tooOld(t.Since) // an erasure ends the lease on purpose
+		afterErasure := errortext.IsErased(t.Error) && !r.tooOld(t.Since) // an erasure ends the lease on purpose
 		if t.Stops() && t.Shard != nil && !afterErasure {
 			troubles, shards = append(troubles, t), append(shards, *t.Shard)
 		}

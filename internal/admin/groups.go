@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage/errortext"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -37,6 +39,8 @@ type Group struct {
 	// Latest is the reference of the most recent message, and Error is its full error.
 	Latest Place  `json:"latest"`
 	Error  string `json:"error"`
+	// Reason is that of the Error.
+	Reason waits.Reason `json:"-"`
 }
 
 // Filter returns the filter that selects the group's messages.
@@ -102,11 +106,11 @@ type groupCounter struct {
 
 func (c *groupCounter) add(m *Item) {
 	c.all.Messages++
-	class, text := m.Class, m.Error
+	class, text, reason := m.Class, m.Error, m.Wait.Reason
 	if m.Queued {
-		class, text = "", ""
+		class, text, reason = "", "", waits.None
 	}
-	key := groupKey{m.Route, m.State, class, withoutValues(text), m.Dropped, m.Queued}
+	key := groupKey{m.Route, m.State, class, errortext.WithoutValues(text), m.Dropped, m.Queued}
 	i, known := c.index[key]
 	if !known {
 		if i = len(c.index); i == MaxGroups {
@@ -116,17 +120,17 @@ func (c *groupCounter) add(m *Item) {
 		c.index[key] = i
 		c.all.Groups = append(c.all.Groups, Group{
 			Route: m.Route, State: m.State, Cause: m.Cause(), Class: class, Dropped: m.Dropped, Queued: m.Queued,
-			Text: groupText(text), Common: text, First: m.ChangedAt,
+			Text: errortext.WithoutValuesButStatus(text), Common: text, First: m.ChangedAt,
 		})
 	}
 	g := &c.all.Groups[i]
 	g.Count++
-	g.Common = commonText(key.text, g.Common, text)
+	g.Common = errortext.Common(key.text, g.Common, text)
 	if m.ChangedAt.Before(g.First) {
 		g.First = m.ChangedAt
 	}
 	if !m.ChangedAt.Before(g.Last) {
-		g.Last, g.Latest, g.Error = m.ChangedAt, m.Place, text
+		g.Last, g.Latest, g.Error, g.Reason = m.ChangedAt, m.Place, text, reason
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/internal/storage/errortext"
 )
 
 // Entry is the audit log's record of one operator action.
@@ -110,7 +112,11 @@ func (a *Admin) History(ctx context.Context, d *Detail) (History, error) {
 	if d.Timer != nil { // it has none until it fires
 		return History{}, nil
 	}
-	return a.store.History(ctx, d.Place, d.Message.ID)
+	h, err := a.store.History(ctx, d.Place, d.Message.ID)
+	for i := range h.Attempts {
+		h.Attempts[i].Error = errortext.Unescape(h.Attempts[i].Error)
+	}
+	return h, err
 }
 
 // Changed returns one page of the messages that an action has changed. entry is the ID of its audit

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -183,11 +183,11 @@ func (a Action) refuses(item *Item, now time.Time) string {
 		return fmt.Sprintf("its state is %s, and %s works only on these states: %s", item.State, a, join(all))
 	case item.Error != "" && (a == Replay || item.Route == ""):
 		return item.Error // the store says why it is out of reach
-	case item.Error == stored.CallSucceeded:
+	case item.Wait.Reason == waits.Succeeded:
 		return "its call has succeeded"
-	case a == Retry && stored.IsLeftCall(item.Error) && item.DueAt.After(now):
+	case a == Retry && item.Wait.Reason.IsLeftCall() && item.DueAt.After(now):
 		return "its call may still be running, so a retry could run it twice at once"
-	case a == Retry && strings.Contains(item.Error, stored.PartlyCommitted):
+	case a == Retry && item.Wait.Reason == waits.Incomplete:
 		return "its handler has committed only a part of its work, and the inbox keeps it from running again: complete the work by hand, and discard the message"
 	case a == Retry && pendingUnparked(*item):
 		return "it is pending, so a relay will send it without a retry"

@@ -7,6 +7,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/schedules"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 )
@@ -218,8 +219,9 @@ type RouteStatus struct {
 	// LastError is the error of the parked message with the highest sequence number. Messages that an
 	// operator has retried (see Standing.Queued), or that only wait for their turn or for the end of an
 	// outage, have none.
-	LastError   string    `json:"last_error,omitempty"`
-	LastErrorAt time.Time `json:"last_error_at,omitzero"`
+	LastError   string       `json:"last_error,omitempty"`
+	LastErrorAt time.Time    `json:"last_error_at,omitzero"`
+	LastReason  waits.Reason `json:"-"`
 	// Troubles are the ongoing errors that the route's relays report, grouped by relay, the oldest
 	// first. Intermittent ones follow the others.
 	Troubles []storage.Trouble `json:"troubles,omitempty"`
@@ -314,9 +316,10 @@ type StateCount struct {
 	Recent        int64     `json:"recent,omitempty"`
 	RecentAtLeast bool      `json:"recent_at_least,omitempty"`
 	LastAt        time.Time `json:"last_at,omitzero"`
-	// LastError and LastErrorAt are like those of the route, for its failed or its retrying messages alone.
-	LastError   string    `json:"-"`
-	LastErrorAt time.Time `json:"-"`
+	// LastError, LastErrorAt and LastReason are like those of the route, for its failed or its retrying messages alone.
+	LastError   string       `json:"-"`
+	LastErrorAt time.Time    `json:"-"`
+	LastReason  waits.Reason `json:"-"`
 	// NoFunction is the error of a message whose handler has no function for its type, if LastError is a different
 	// one. NoFunctionSince is when that message was due. Stores leave both zero, and Admin.Status fills them in.
 	NoFunction      string    `json:"-"`

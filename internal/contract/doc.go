@@ -1,8 +1,8 @@
 // Package contract names what our packages expect of each other beyond the public API: optional
 // interfaces, context values and error marks. It is outside the compatibility promise.
 //
-// It depends only on the standard library and package batching, so that relay, inbox and all adapters
-// can import it. A type parameter stands for a type that it cannot import.
+// relay, inbox and all adapters import it. So it imports only outbox, uuid, and two packages that word errors. A type
+// parameter stands for a type that it cannot import. What only PostgreSQL's packages expect of a pool is in package postgres.
 //
 // # Optional interfaces
 //
@@ -15,5 +15,6 @@
 //
 // # Context values
 //
-// A wrapper must pass on the context that it was given, or one derived from it.
+// A handler's call has one, the Call. A wrapper must pass on the context that it was given, or one derived
+// from it.
 package contract

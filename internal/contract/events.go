@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -82,7 +82,7 @@ func (e *Events) selectTaken(ctx context.Context, msgs []outbox.Message) (contex
 }
 
 // ErrNoFunction is part of the error for a message whose event is neither taken nor ignored.
-var ErrNoFunction = errors.New(stored.NoFunction)
+var ErrNoFunction = errors.New(errortext.NoFunction)
 
 // NoFunction returns the error for an event that is neither taken nor ignored.
 func (e *Events) NoFunction(event Event) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -42,7 +41,7 @@ type Inbox struct {
 	Forget func(ctx context.Context)
 	// ForgetOnce deletes the records that are old now. It is nil if Keep is 0.
 	ForgetOnce func(ctx context.Context)
-	// Reserve is that of inbox.Reserver, or nil. See WithReservation.
+	// Reserve is that of inbox.Reserver, or nil. See Call.Reserved.
 	Reserve func(ctx context.Context) (release func(), err error)
 	// Pool describes what Reserve waits for. It may be nil.
 	Pool func() HandlerPool
@@ -96,16 +95,6 @@ type PoolLimiter interface {
 	PoolLimit() (pool any, connections, handlers int)
 }
 
-type reservationKey struct{}
-
-// WithReservation returns the context of a Publish call for which the relay has called Inbox.Reserve.
-func WithReservation(ctx context.Context) context.Context {
-	return context.WithValue(ctx, reservationKey{}, true)
-}
-
-// HasReservation reports whether ctx comes from WithReservation.
-func HasReservation(ctx context.Context) bool { return ctx.Value(reservationKey{}) != nil }
-
 // ErrRecordHeld is what a store's Record wraps if it does not wait for another transaction; see WithNoWait.
 var ErrRecordHeld = errors.New("another transaction holds its inbox record")
 
@@ -129,22 +118,6 @@ var ErrUnstarted = errors.New("the handler could not start in time")
 
 // PromptStart is how long a call may take to reach its handler without counting as having waited.
 const PromptStart = 100 * time.Millisecond
-
-type startCheckKey struct{}
-
-// WithStartCheck returns the context of a handler's call, in which CheckStart calls check.
-func WithStartCheck(ctx context.Context, check func() error) context.Context {
-	return context.WithValue(ctx, startCheckKey{}, check)
-}
-
-// CheckStart asks the relay whether a handler may still start, after its call has waited. If not, the call must
-// end with the error, which wraps ErrUnstarted.
-func CheckStart(ctx context.Context) error {
-	if check, ok := ctx.Value(startCheckKey{}).(func() error); ok {
-		return check()
-	}
-	return nil
-}
 
 type noWaitKey struct{}
 
@@ -175,102 +148,4 @@ func IsHandler(ctx context.Context) bool { return ctx.Value(handlerKey{}) != nil
 func CallerOf(ctx context.Context) context.Context {
 	caller, _ := ctx.Value(handlerKey{}).(context.Context)
 	return caller
-}
-
-// Attempt is what the relay tells a handler about one message of a call.
-type Attempt struct {
-	Number     int  // from 1
-	Last       bool // an error causes no retry
-	EnqueuedAt time.Time
-	Failure    *Failure // not nil: the call has only this message, and is for the give-up function
-}
-
-type attemptsKey struct{}
-
-// WithAttempts returns the context of a handler's Publish call, with an Attempt for each of its messages.
-func WithAttempts(ctx context.Context, attempts []Attempt) context.Context {
-	return context.WithValue(ctx, attemptsKey{}, attempts)
-}
-
-// AttemptOf returns the Attempt of the message at this index of a Publish call. Without a relay, it is the zero value.
-func AttemptOf(ctx context.Context, index int) Attempt {
-	attempts, _ := ctx.Value(attemptsKey{}).([]Attempt)
-	if index >= len(attempts) {
-		return Attempt{}
-	}
-	return attempts[index]
-}
-
-// Progress is what a handler's publisher tells the relay about a running call. The relay uses it to
-// report handlers that make no progress. It is safe for concurrent use, and a nil Progress ignores all reports.
-type Progress struct {
-	waiting        atomic.Bool
-	hasTransaction atomic.Bool
-	deadline       atomic.Pointer[time.Time]
-	onAbandon      atomic.Pointer[func()]
-}
-
-// SetWaiting says whether the call waits for a database connection, so that its handler has not begun.
-func (p *Progress) SetWaiting(waiting bool) {
-	if p != nil {
-		p.waiting.Store(waiting)
-	}
-}
-
-// Waiting returns the last value of SetWaiting.
-func (p *Progress) Waiting() bool { return p != nil && p.waiting.Load() }
-
-// SetTransaction says that the call has a database transaction, which no failover survives.
-func (p *Progress) SetTransaction() {
-	if p != nil {
-		p.hasTransaction.Store(true)
-	}
-}
-
-// HasTransaction reports whether SetTransaction was called.
-func (p *Progress) HasTransaction() bool { return p != nil && p.hasTransaction.Load() }
-
-// SetDeadline says when the handler's timeout ends. Until then, a long call is healthy.
-func (p *Progress) SetDeadline(deadline time.Time) {
-	if p != nil {
-		p.deadline.Store(&deadline)
-	}
-}
-
-// Deadline returns the last value of SetDeadline. ok is false if the handler has no timeout.
-func (p *Progress) Deadline() (deadline time.Time, ok bool) {
-	if p == nil {
-		return deadline, false
-	}
-	if stored := p.deadline.Load(); stored != nil {
-		return *stored, true
-	}
-	return deadline, false
-}
-
-// OnAbandon sets what Abandon calls. f must not block.
-func (p *Progress) OnAbandon(f func()) {
-	if p != nil {
-		p.onAbandon.Store(&f)
-	}
-}
-
-// Abandon tells the publisher, at most once, that the relay counts the call as abandoned. Its result still counts.
-func (p *Progress) Abandon() {
-	if f := p.onAbandon.Swap(nil); f != nil {
-		(*f)()
-	}
-}
-
-type progressKey struct{}
-
-// WithProgress returns the context of a handler's call.
-func WithProgress(ctx context.Context, p *Progress) context.Context {
-	return context.WithValue(ctx, progressKey{}, p)
-}
-
-// ProgressOf returns the value of WithProgress, or nil.
-func ProgressOf(ctx context.Context) *Progress {
-	p, _ := ctx.Value(progressKey{}).(*Progress)
-	return p
 }

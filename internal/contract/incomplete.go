@@ -5,13 +5,11 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
-
-	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // ErrIncomplete is part of the error of a handler that has committed its transaction, and then failed.
 var ErrIncomplete = errors.New("the handler committed its transaction itself, and then failed. " +
-	"Complete its work by hand, because the inbox has the message and " + stored.PartlyCommitted)
+	"Complete its work by hand, because the inbox has the message and a retry will skip it")
 
 // IsIncomplete reports whether a handler has committed its inbox record before it failed with err.
 func IsIncomplete(err error) bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/backlog"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/outbox"
 )
@@ -113,10 +114,9 @@ const (
 	// requeuedSQL is true if a relay has then parked it for its turn or for an outage. Unlike other such
 	// messages it has a copy of its payload, which a scheduled one has anyway.
 	requeuedSQL = `(state = 'pending' AND attempts = 0 AND error_class = '' AND payload IS NOT NULL AND (not_before IS NULL OR history <> '[]'))`
-	snoozedSQL  = `(state = 'retrying' AND error_class = '' AND strpos(error, '` + statecount.SnoozeMarker + `') > 0)`
+	snoozedSQL  = `(state = 'retrying' AND ` + errortext.IsSnoozeSQL + `)`
 	// hasErrorSQL is true if the message's error is the reason why it is unsent.
-	hasErrorSQL = `(error <> '' AND NOT ` + queuedSQL + ` AND NOT (state = 'pending' AND starts_with(error, '` + statecount.WaitMarker + `'))
-		AND NOT starts_with(error, '` + statecount.CallMarker + `'))`
+	hasErrorSQL = `(NOT ` + queuedSQL + ` AND ` + errortext.IsFaultSQL + `)`
 
 	// retryingSQL counts up to $1 retrying messages of each shard, and divides the first $2 of them.
 	retryingSQL = `SELECT c.route, (SELECT count(*) FROM (SELECT FROM ` + parkedOfStateSQL + ` ORDER BY p.state, p.seq LIMIT $1) AS rows), n.*
@@ -153,10 +153,10 @@ const (
 	// lastErrorSQL returns an error of each state and shard, and a snooze apart from that. It searches the last $1
 	// messages, and then the first ones: after an operator's retry, those are attempted first. For a rejection on the
 	// routes $3, it searches $2 messages.
-	lastErrorSQL = `SELECT c.route, s.state, s.snoozed, e.error, e.changed_at
+	lastErrorSQL = `SELECT c.route, s.state, s.snoozed, e.error, e.reason, e.changed_at
 		FROM {s}.cursor AS c CROSS JOIN unnest(ARRAY['retrying', 'retrying', 'failed', 'pending'], ARRAY[false, true, false, false]) AS s (state, snoozed)
 		CROSS JOIN LATERAL (SELECT CASE WHEN s.state = 'retrying' AND NOT s.snoozed AND c.route = ANY ($3::text[]) THEN $2::bigint ELSE $1::bigint END AS depth) AS d
-		CROSS JOIN LATERAL (SELECT error, changed_at FROM (
+		CROSS JOIN LATERAL (SELECT error, ` + errortext.ReasonSQL + ` AS reason, changed_at FROM (
 				(SELECT p.* FROM ` + parkedOfStateSQL + ` ORDER BY p.state DESC, p.seq DESC LIMIT d.depth) UNION ALL
 				(SELECT p.* FROM ` + parkedOfStateSQL + ` ORDER BY p.state, p.seq LIMIT d.depth)) AS ends
 			WHERE ` + hasErrorSQL + ` AND ` + snoozedSQL + ` = s.snoozed LIMIT 1) AS e`
@@ -227,7 +227,7 @@ func (r *statusReader) routesHidingErrors() (names []string) {
 func (r *statusReader) lastError(row pgx.CollectableRow) error {
 	var name string
 	var e statecount.LastError
-	if err := row.Scan(&name, &e.State, &e.Snoozed, &e.Text, &e.At); err != nil {
+	if err := row.Scan(&name, &e.State, &e.Snoozed, &e.Text, &e.Reason, &e.At); err != nil {
 		return err
 	}
 	r.lastErrors[name] = append(r.lastErrors[name], e)

@@ -10,7 +10,9 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/unrouted"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -25,11 +27,13 @@ const (
 			AND ($11::timestamptz IS NULL OR created_at >= $11) AND ($12::timestamptz IS NULL OR created_at < $12) AND starts_with(key, $13::text)`
 
 	scanResultSQL = ` SELECT i.looked, i.last, f.* FROM (SELECT count(*) AS looked, max(seq) AS last FROM looked) AS i LEFT JOIN LATERAL (
-			SELECT seq, id, topic, key, type, created_at, not_before, expires, state, attempts, error, due_at, changed_at, holds, replay, error_class
+			SELECT seq, id, topic, key, type, created_at, not_before, expires, state, attempts, error, due_at, changed_at, holds, replay, error_class,
+				` + errortext.ReasonSQL + `, coalesce(waits_for, '')
 			FROM found WHERE ` + scanFilterSQL + ` ORDER BY seq LIMIT $6) AS f ON true ORDER BY f.seq`
 
 	parkedColumnsSQL = `p.seq, p.id, p.topic, p.key, p.type, p.created_at, p.not_before, p.expires, p.state, p.attempts, p.error,
-			CASE WHEN p.state IN ('failed', 'expired', 'discarded') THEN NULL WHEN p.due_at <= ` + byOperatorSQL + ` THEN p.changed_at WHEN isfinite(p.due_at) THEN p.due_at END AS due_at, p.changed_at, p.state = 'failed' AND p.closes AND p.due_at IS NULL AS holds, p.replay, p.error_class`
+			CASE WHEN p.state IN ('failed', 'expired', 'discarded') THEN NULL WHEN p.due_at <= ` + byOperatorSQL + ` THEN p.changed_at WHEN isfinite(p.due_at) THEN p.due_at END AS due_at, p.changed_at, p.state = 'failed' AND p.closes AND p.due_at IS NULL AS holds, p.replay, p.error_class,
+			p.reason, p.waits_for`
 
 	// scanParkedSQL reads only parked messages. It takes one state after the other, each in
 	// the order of its index. parkedOfStateSQL explains "= ANY".
@@ -64,7 +68,7 @@ const (
 						OR coalesce((SELECT numbers FROM waiting) @> l.seq, false) THEN 'pending'
 					ELSE 'sent' END AS state,
 				coalesce(p.attempts, 0) AS attempts, coalesce(p.error, '') AS error, p.due_at, p.changed_at,
-				coalesce(p.holds, false) AS holds, coalesce(p.replay, 0) AS replay, coalesce(p.error_class, '') AS error_class
+				coalesce(p.holds, false) AS holds, coalesce(p.replay, 0) AS replay, coalesce(p.error_class, '') AS error_class, p.reason, p.waits_for
 			FROM fitting AS l LEFT JOIN LATERAL (
 				SELECT ` + parkedColumnsSQL + ` FROM {s}.parked AS p WHERE p.route = $1 AND p.shard = $2 AND p.seq = l.seq OFFSET 0) AS p ON true
 			WHERE p.state IS NOT NULL OR {s}.takes_topic($14::text[], l.topic)
@@ -141,24 +145,26 @@ func (a *Admin) scan(ctx context.Context, tx pgx.Tx, statement string, s admin.S
 // the statement looked at.
 func scanItem(row pgx.Row, looked *int) (item *admin.Item, last int64, err error) {
 	var (
-		maxSeq, seq                    *int64
-		id                             *[16]byte
-		topic, key, typ, state, reason *string
-		created, notBefore, expires    *time.Time
-		due, changed                   *time.Time
-		attempts                       *int
-		replay                         *int64
-		holds                          *bool
-		class                          *string
+		maxSeq, seq                  *int64
+		id                           *[16]byte
+		topic, key, typ, state, text *string
+		created, notBefore, expires  *time.Time
+		due, changed                 *time.Time
+		attempts                     *int
+		replay                       *int64
+		holds                        *bool
+		class, reason, waitsFor      *string
 	)
-	err = row.Scan(looked, &maxSeq, &seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &attempts, &reason, &due, &changed, &holds, &replay, &class)
+	err = row.Scan(looked, &maxSeq, &seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &attempts, &text, &due, &changed, &holds, &replay, &class,
+		&reason, &waitsFor)
 	if err != nil || seq == nil {
 		return nil, valueOrZero(maxSeq), err
 	}
+	facts := errortext.Row{Error: *text, Reason: waits.Reason(*reason), For: *waitsFor}
 	item = &admin.Item{
 		ID: *id, Topic: *topic, Key: *key, Type: *typ, CreatedAt: *created, NotBefore: valueOrZero(notBefore), Expires: valueOrZero(expires),
 		Standing: admin.Standing{
-			State: outbox.State(*state), Attempts: *attempts, Error: *reason, DueAt: valueOrZero(due), ChangedAt: valueOrZero(changed),
+			State: outbox.State(*state), Attempts: *attempts, Error: facts.Text(), Wait: facts.Wait(), DueAt: valueOrZero(due), ChangedAt: valueOrZero(changed),
 			Holds: *holds, Replay: *replay, Class: *class,
 		},
 	}
@@ -262,7 +268,8 @@ func timeOrNull(t time.Time) *time.Time {
 // scanUnroutedSQL has the parameters and the result of scanLogSQL. $14 has literal topics.
 const scanUnroutedSQL = `WITH looked AS MATERIALIZED (SELECT seq FROM {log} WHERE seq > $3 AND seq <= $4 AND $1::text = '' AND $2::integer = {shard} ORDER BY seq LIMIT $5),
 	found AS (SELECT seq, id, topic, key, type, created_at, not_before, expires, 'sent'::text AS state, 0 AS attempts, ''::text AS error,
-			NULL::timestamptz AS due_at, NULL::timestamptz AS changed_at, false AS holds, 0::bigint AS replay, ''::text AS error_class
+			NULL::timestamptz AS due_at, NULL::timestamptz AS changed_at, false AS holds, 0::bigint AS replay, ''::text AS error_class,
+			NULL::text AS reason, NULL::text AS waits_for
 		FROM {log} WHERE seq > $3 AND seq <= (SELECT max(seq) FROM looked) AND topic = ANY ($14::text[]))` + scanResultSQL
 
 // ScanUnrouted returns the next messages of a shard that are unrouted, or that Scan returns for no

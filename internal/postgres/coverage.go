@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres/pgreplication"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 )
 
 const (
@@ -30,7 +31,7 @@ const (
 	topicMessagesSQL   = `SELECT seq, created_at::timestamptz, coalesce(expires <= statement_timestamp(), false) FROM {log} WHERE seq BETWEEN $1 AND $2 AND topic = $3::text ORDER BY seq`
 	scheduledTopicsSQL = `SELECT topic::text, count(*) FROM (SELECT topic FROM {s}.parked WHERE route = $1 AND state = 'scheduled' AND shard = $2 ORDER BY seq LIMIT $3) AS p GROUP BY 1`
 
-	parkedFactsSQL = `SELECT seq, topic::text, state::text, state = 'failed' AND error = '` + coverage.DroppedError + `', replay <> 0,
+	parkedFactsSQL = `SELECT seq, topic::text, state::text, state = 'failed' AND ` + errortext.ReasonSQL + ` = 'topic_dropped', replay <> 0,
 			CASE WHEN state IN ('failed', 'scheduled') THEN NOT EXISTS (SELECT FROM {log} AS l WHERE l.seq = p.seq OFFSET 0) ELSE false END
 		FROM {s}.parked AS p WHERE route = $1 AND shard = $2`
 	parkedInRangeSQL = parkedFactsSQL + ` AND seq BETWEEN $3 AND $4 ORDER BY seq`

@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/stored"
 )
 
@@ -47,13 +48,15 @@ const (
 	// makes their blocked messages due.
 	eraseParkedSQL = `UPDATE {s}.parked AS p SET payload = '', headers = NULL, content_type = $4, expires = $5::timestamptz, error_class = '', history = '[]',
 			key = CASE WHEN $6 THEN '' ELSE p.key END, state = 'discarded', changed_at = clock_timestamp(),
-			(error, closes, due_at) = (SELECT CASE WHEN leased THEN p.error ELSE '' END, leased AND p.closes AND NOT $6, CASE WHEN leased THEN p.due_at END
+			call_crashes = NULL, waits_for = NULL, give_up_error = NULL,
+			(error, reason, call_token, closes, due_at) = (SELECT CASE WHEN leased THEN p.error ELSE '' END, CASE WHEN leased THEN p.reason ELSE '' END,
+					CASE WHEN leased THEN p.call_token END, leased AND p.closes AND NOT $6, CASE WHEN leased THEN p.due_at END
 				FROM (SELECT ` + inCallSQL + ` AS leased) AS lease)
 		WHERE ` + parkedOfPageSQL
 
 	// settleSucceededSQL lets the messages of left calls that have succeeded count as sent. Their shard's lease must be
 	// revoked first, because it counts their rows.
-	settleSucceededSQL = `DELETE FROM {s}.parked AS p WHERE ` + parkedOfPageSQL + ` AND error = '` + stored.CallSucceeded + `'`
+	settleSucceededSQL = `DELETE FROM {s}.parked AS p WHERE ` + parkedOfPageSQL + ` AND ` + errortext.ReasonSQL + ` = 'succeeded'`
 
 	// eraseReceiptsSQL gets a range of slots, because the planner may use a list only as a filter.
 	eraseReceiptsSQL = `DELETE FROM {s}.receipt WHERE shard = $1 AND slot BETWEEN $3 AND $4 AND seq = ANY ($2::bigint[])`

@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
@@ -132,7 +131,7 @@ const rowFreeEvery = 500 * time.Millisecond
 // occupies a connection. So a source has only a few places for such calls, or locked routes would
 // take its whole pool. A call without a place runs once its row is free.
 func (s Schema) lockingCursor(ctx context.Context, db DB, at RouteShard, run func() error) error {
-	source, ok := db.(contract.LockLimitingPool)
+	source, ok := db.(LockLimitingPool)
 	if !ok {
 		return run()
 	}

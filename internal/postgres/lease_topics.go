@@ -10,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/numset"
 )
 
@@ -19,7 +20,7 @@ const (
 		WHERE ` + namedSQL + ` RETURNING route, ctid::text`
 
 	recallWaitingSQL = `UPDATE {s}.parked SET due_at = ` + recalledSQL + `, changed_at = clock_timestamp()
-		WHERE state = 'pending' AND route = $1 AND shard = $2 AND error = $3`
+		WHERE state = 'pending' AND route = $1 AND shard = $2 AND ` + errortext.ReasonSQL + ` = 'topic'`
 )
 
 // setTopics gives the new leases their topics. Usually nothing has changed, and it sends no statement.
@@ -55,7 +56,7 @@ func (t taker) setTopics(ctx context.Context, tx pgx.Tx, taken map[string]*Curso
 			return err
 		}
 		if c.AnyParked && (changed || len(v.Subscriptions()) > 1) {
-			if _, err := tx.Exec(ctx, t.schema.SQL(recallWaitingSQL), route, t.shard, coverage.WaitsError); err != nil {
+			if _, err := tx.Exec(ctx, t.schema.SQL(recallWaitingSQL), route, t.shard); err != nil {
 				return err
 			}
 		}
@@ -94,9 +95,9 @@ func (c *Cursor) settledTo(p Progress) int64 {
 }
 
 const (
-	waitsForTopicSQL   = ` WHERE state = 'pending' AND route = $1 AND shard = $2 AND error = '` + coverage.WaitsError + `' AND key <> '' AND replay = 0`
+	waitsForTopicSQL   = ` WHERE state = 'pending' AND route = $1 AND shard = $2 AND ` + errortext.ReasonSQL + ` = 'topic' AND key <> '' AND replay = 0`
 	overtakenTopicsSQL = `SELECT DISTINCT topic::text FROM {s}.parked` + waitsForTopicSQL + ` AND NOT closes`
-	rejoinSQL          = `UPDATE {s}.parked SET state = 'blocked', closes = true, due_at = NULL, error = '', changed_at = clock_timestamp()` + waitsForTopicSQL
+	rejoinSQL          = `UPDATE {s}.parked SET state = 'blocked', closes = true, due_at = NULL, ` + errortext.SetNoWaitSQL + `, changed_at = clock_timestamp()` + waitsForTopicSQL
 	demoteAllSQL       = `UPDATE {s}.parked SET due_at = NULL WHERE state = 'blocked' AND route = $1 AND shard = $2 AND closes AND due_at IS NOT NULL`
 
 	closesUntilDueSQL = ` WHERE route = $1 AND shard = $2 AND closes AND state <> 'blocked' AND state IN ('pending', 'retrying')`

@@ -16,8 +16,8 @@ import (
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 const (
@@ -55,7 +55,7 @@ const (
 			headers = CASE WHEN p.payload IS NULL THEN l.headers ELSE p.headers END, payload = coalesce(p.payload, l.payload)
 		FROM (SELECT u.seq, ` + rowOfSQL + ` AS row_id FROM unnest($3::bigint[]) AS u (seq) OFFSET 0) AS o
 		LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE seq = o.seq OFFSET 0) AS l ON true
-		WHERE p.ctid = o.row_id AND p.state <> 'discarded' AND p.error <> '` + stored.CallSucceeded + `'
+		WHERE p.ctid = o.row_id AND p.state <> 'discarded' AND ` + errortext.ReasonSQL + ` <> 'succeeded'
 		RETURNING p.seq, p.key`
 )
 

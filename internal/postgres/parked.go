@@ -11,7 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 )
 
 // maxErrorText is how many bytes of an error are stored with a message.
@@ -46,28 +46,40 @@ const (
 	// its turn needs no copy, because retention keeps it in the message table.
 	copiesSQL = `(o.state <> 'blocked' AND (o.state <> 'pending' OR o.class <> ''))`
 
+	// outcomeColumnsSQL names parkedRows.seqs and parkedRows.columns. outcomesSQL has them as the parameters $3 to $16.
+	outcomeColumnsSQL = `seq, state, closes, delay, attempts, class, heard, error, reason, waits_for, call_token, call_crashes, give_up_error, begun`
+	outcomesSQL       = `$3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[],
+		$10::text[], $11::text[], $12::text[], $13::text[], $14::integer[], $15::text[], $16::boolean[]`
+
 	// parkFromLogSQL parks messages from the message table. Somebody may have deleted a message
 	// there while it was in flight. Then the message fails, and its row has what the relay knows of
 	// it. If the statement may not see all of the message table, the state is null. The table
 	// parked refuses that, so the message stays as it was.
 	parkFromLogSQL = `INSERT INTO {s}.parked AS p (route, shard, seq, state, closes, due_at, attempts, error, key, id, topic,
-			created_at, not_before, expires, type, content_type, headers, payload, arrival, error_class, history)
+			created_at, not_before, expires, type, content_type, headers, payload, arrival, error_class, history,
+			reason, waits_for, call_token, call_crashes, give_up_error, begun)
 		SELECT $1, $2, o.seq, CASE WHEN l.seq IS NOT NULL THEN o.state WHEN ` + seesAllRowsSQL + ` THEN 'failed' END, o.closes,
 			CASE WHEN l.seq IS NULL THEN CASE WHEN o.closes THEN '-infinity'::timestamptz END
 				WHEN o.state IN ('retrying', 'pending') THEN clock_timestamp() + o.delay * interval '1 microsecond'
 				WHEN o.state = 'scheduled' THEN coalesce(l.not_before, '-infinity')
 				WHEN o.state = 'blocked' AND NOT o.closes THEN '-infinity' END,
-			o.attempts, CASE WHEN l.seq IS NULL THEN $10 ELSE o.error END, o.key, o.id, o.topic,
+			o.attempts, CASE WHEN l.seq IS NULL THEN '` + goneFromLogText + `' ELSE o.error END, o.key, o.id, o.topic,
 			coalesce(l.created_at, clock_timestamp()), l.not_before, l.expires, coalesce(l.type, ''), coalesce(l.content_type, ''),
 			CASE WHEN ` + copiesSQL + ` THEN l.headers END, CASE WHEN ` + copiesSQL + ` THEN l.payload END,
-			greatest(nextval($14::text::regclass), $15::bigint + o.ord), o.class, ` + attemptSQL + `
-		FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[], $11::text[], $12::text[]::uuid[], $13::text[], $16::text[])
-			WITH ORDINALITY AS o (seq, state, closes, delay, attempts, error, heard, key, id, topic, class, ord)
+			greatest(nextval($17::text::regclass), $18::bigint + o.ord), o.class, ` + attemptSQL + `,
+			CASE WHEN l.seq IS NULL THEN '' ELSE o.reason END, nullif(o.waits_for, ''), nullif(o.call_token, ''), nullif(o.call_crashes, 0), o.give_up_error, o.begun
+		FROM unnest(` + outcomesSQL + `, $19::text[], $20::text[]::uuid[], $21::text[])
+			WITH ORDINALITY AS o (` + outcomeColumnsSQL + `, key, id, topic, ord)
 		LEFT JOIN LATERAL (SELECT * FROM {log} WHERE seq = o.seq OFFSET 0) AS l ON true
 		ORDER BY o.ord
 		ON CONFLICT (route, shard, seq) DO UPDATE SET state = excluded.state, closes = excluded.closes, due_at = excluded.due_at,
-			attempts = excluded.attempts, error = excluded.error, error_class = excluded.error_class, changed_at = clock_timestamp(), headers = excluded.headers, payload = excluded.payload
+			attempts = excluded.attempts, error = excluded.error, error_class = excluded.error_class, changed_at = clock_timestamp(), headers = excluded.headers, payload = excluded.payload,
+			reason = excluded.reason, waits_for = excluded.waits_for, call_token = excluded.call_token, call_crashes = excluded.call_crashes,
+			give_up_error = excluded.give_up_error, begun = p.begun OR excluded.begun
 		RETURNING xmax <> 0, arrival`
+
+	// keepsErrorSQL is true if the row p keeps its error and its facts in spite of the outcome o; see storage.Outcome.
+	keepsErrorSQL = `(o.heard OR o.state = 'blocked' AND o.error = '' OR p.state = 'discarded' AND o.class = '' AND o.reason NOT IN ` + waits.LeftCallSQL + `)`
 
 	// parkAgainSQL changes messages that were parked already. A message keeps its place in its key.
 	// Only a scheduled message that became due, and is blocked or pending, takes its place now. Every row draws a
@@ -80,9 +92,8 @@ const (
 	//
 	// The state is null in the same case as in parkFromLogSQL. The history keeps 20 attempts.
 	parkAgainSQL = `WITH o AS MATERIALIZED (
-			SELECT u.*, ` + rowOfSQL + ` AS row_id, greatest(nextval($10::text::regclass), $11::bigint + u.ord) AS place
-			FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[], $12::text[])
-				WITH ORDINALITY AS u (seq, state, closes, delay, attempts, error, heard, class, ord)
+			SELECT u.*, ` + rowOfSQL + ` AS row_id, greatest(nextval($17::text::regclass), $18::bigint + u.ord) AS place
+			FROM unnest(` + outcomesSQL + `) WITH ORDINALITY AS u (` + outcomeColumnsSQL + `, ord)
 			ORDER BY u.ord)
 		UPDATE {s}.parked AS p SET
 			state = CASE WHEN o.heard OR p.state = 'discarded' THEN p.state
@@ -90,14 +101,20 @@ const (
 			closes = o.closes AND p.key <> '',
 			due_at = CASE
 				WHEN o.heard THEN CASE WHEN p.state NOT IN ('failed', 'discarded') THEN p.due_at END
-				WHEN p.state = 'discarded' AND NOT (o.state = 'pending' AND starts_with(o.error, '` + stored.LeftCall + `'))
+				WHEN p.state = 'discarded' AND NOT (o.state = 'pending' AND o.reason IN ` + waits.LeftCallSQL + `)
 					THEN CASE WHEN o.closes AND p.key <> '' THEN '-infinity'::timestamptz END
 				WHEN o.state IN ('retrying', 'pending') THEN clock_timestamp() + o.delay * interval '1 microsecond'
 				WHEN o.state = 'scheduled' THEN coalesce(p.not_before, '-infinity')
 				WHEN o.state = 'blocked' AND NOT o.closes THEN '-infinity' END,
 			attempts = CASE WHEN o.heard THEN p.attempts ELSE o.attempts END,
-			error = CASE WHEN o.heard OR (o.state = 'blocked' AND o.error = '') THEN p.error ELSE o.error END,
-			error_class = CASE WHEN o.heard OR o.state = 'blocked' THEN p.error_class ELSE o.class END,
+			error = CASE WHEN ` + keepsErrorSQL + ` THEN p.error ELSE o.error END,
+			reason = CASE WHEN ` + keepsErrorSQL + ` THEN p.reason ELSE o.reason END,
+			waits_for = CASE WHEN ` + keepsErrorSQL + ` THEN p.waits_for ELSE nullif(o.waits_for, '') END,
+			call_token = CASE WHEN ` + keepsErrorSQL + ` THEN p.call_token ELSE nullif(o.call_token, '') END,
+			call_crashes = CASE WHEN ` + keepsErrorSQL + ` THEN p.call_crashes ELSE nullif(o.call_crashes, 0) END,
+			give_up_error = CASE WHEN ` + keepsErrorSQL + ` THEN p.give_up_error ELSE o.give_up_error END,
+			begun = p.begun OR o.begun,
+			error_class = CASE WHEN ` + keepsErrorSQL + ` OR o.state = 'blocked' THEN p.error_class ELSE o.class END,
 			history = CASE WHEN o.class = '' THEN p.history ELSE (p.history - (-20)) || ` + attemptSQL + ` END,
 			arrival = CASE WHEN p.state = 'scheduled' AND o.state IN ('blocked', 'pending') THEN o.place ELSE p.arrival END,
 			changed_at = CASE WHEN o.heard THEN p.changed_at ELSE clock_timestamp() END,
@@ -146,7 +163,7 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges, pages in
 	batch.Queue(settlePlansSQL)
 	sequence := c.schema.Table("parked_arrival_seq")
 	if r := &p.fromLog; r.seqs != nil {
-		queue(parkFromLogSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, goneFromLogText, r.keys, r.ids, r.topics, sequence, c.lastState.lastArrival, r.classes).
+		queue(parkFromLogSQL, r.arguments(sequence, c.lastState.lastArrival, r.keys, r.ids, r.topics)...).
 			Query(func(rows pgx.Rows) error {
 				var parkedTwice bool
 				var arrival int64
@@ -165,7 +182,7 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges, pages in
 	}
 	if r := &p.fromParked; r.seqs != nil {
 		lastArrival := c.lastState.lastArrival + int64(len(p.fromLog.seqs))
-		queue(parkAgainSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, sequence, lastArrival, r.classes).Query(noteArrivals)
+		queue(parkAgainSQL, r.arguments(sequence, lastArrival)...).Query(noteArrivals)
 	}
 	if p.fromLog.seqs != nil && p.scheduledBlocked { // two statements have numbered them separately
 		lastArrival := c.lastState.lastArrival + int64(len(p.fromLog.seqs)+len(p.fromParked.seqs))

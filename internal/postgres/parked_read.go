@@ -12,8 +12,9 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/dueorder"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/inflight"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -37,16 +38,16 @@ const (
 	// The page ends with the message that brings it to $5 bytes. To tell the size of a payload that
 	// is stored apart from its row, the server does not read the payload.
 	dueSQL = `SELECT seq, arrival, state, closes, again, replay, attempts, gone, expired, id, topic, key, type, content_type,
-			headers::text, payload, created_at, not_before, expires, CASE WHEN ` + isScheduledSQL + ` THEN due_at END, turn, call_text
-		FROM (SELECT p.seq, p.call_text, p.state, p.closes, p.again, p.replay, p.attempts, CASE WHEN NOT p.content OR coalesce(p.payload, l.payload) IS NOT NULL THEN false WHEN ` + seesAllRowsSQL + ` THEN true END AS gone,
+			headers::text, payload, created_at, not_before, expires, CASE WHEN ` + isScheduledSQL + ` THEN due_at END, turn, ` + errortext.RowSQL + `
+		FROM (SELECT p.seq, ` + errortext.NamesSQL + `, p.state, p.closes, p.again, p.replay, p.attempts, CASE WHEN NOT p.content OR coalesce(p.payload, l.payload) IS NOT NULL THEN false WHEN ` + seesAllRowsSQL + ` THEN true END AS gone,
 				coalesce(p.expires <= statement_timestamp(), false) AS expired, p.id, p.topic, p.key, p.type, p.content_type,
 				coalesce(p.headers, l.headers) AS headers, coalesce(p.payload, l.payload) AS payload,
 				least(p.created_at, statement_timestamp()) AS created_at, p.not_before, p.expires, p.turn, p.due_at, p.arrival,
 				sum(octet_length(coalesce(p.payload, l.payload))) OVER (ORDER BY p.turn, p.due_at, p.arrival ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes
 			FROM (SELECT seq, state, closes, due_at <= $6 AND changed_at <= $6 AS again, replay, attempts, turn, arrival, due_at, id, topic, key, type, content_type, created_at, not_before, expires,
-					` + callTextSQL + ` AS call_text,
+					` + errortext.NamesSQL + `,
 					content, CASE WHEN content THEN headers END AS headers, CASE WHEN content THEN payload END AS payload
-				FROM ({rows}) AS selected CROSS JOIN LATERAL (SELECT state NOT IN ('failed', 'discarded') OR error = '` + stored.CallSucceeded + `' AS content) AS c
+				FROM ({rows}) AS selected CROSS JOIN LATERAL (SELECT state NOT IN ('failed', 'discarded') OR ` + errortext.ReasonSQL + ` = 'succeeded' AS content) AS c
 				ORDER BY turn, due_at, arrival LIMIT $4) AS p
 			LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE p.content AND p.payload IS NULL AND seq = p.seq OFFSET 0) AS l ON true) AS page
 		WHERE coalesce(bytes, 0) < $5
@@ -188,8 +189,9 @@ func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz, turn *int) (storage.
 	var closes, expired bool
 	var gone *bool
 	var n Nullables
-	err := row.Scan(&d.Seq, &d.Arrival, &state, &closes, &d.Again, &m.Replay, &d.Attempts, &gone, &expired, &m.ID, &m.Topic, &m.Key, &m.Type, &m.ContentType,
-		&n.Headers, &m.Payload, &m.CreatedAt, &n.NotBefore, &n.Expires, scheduled, turn, &d.Error)
+	var facts errortext.Row
+	err := row.Scan(append([]any{&d.Seq, &d.Arrival, &state, &closes, &d.Again, &m.Replay, &d.Attempts, &gone, &expired, &m.ID, &m.Topic, &m.Key, &m.Type, &m.ContentType,
+		&n.Headers, &m.Payload, &m.CreatedAt, &n.NotBefore, &n.Expires, scheduled, turn}, facts.Targets()...)...)
 	if err != nil {
 		return d, err
 	}
@@ -200,7 +202,7 @@ func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz, turn *int) (storage.
 	if d.Arrival < 0 && m.Replay != 0 {
 		d.Arrival += replayOffset
 	}
-	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
+	d.SetParked(state, &facts)
 	switch {
 	case closes:
 		d.Place = storage.PlaceKept
@@ -208,7 +210,7 @@ func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz, turn *int) (storage.
 		d.Place = storage.PlaceNone
 	}
 	switch {
-	case d.Error == stored.CallSucceeded:
+	case d.Wait.Reason == waits.Succeeded:
 		d.State = outbox.StateSent
 	case state == outbox.StateDiscarded || state == outbox.StateFailed:
 		d.State, d.Released = state, state == outbox.StateFailed
@@ -291,13 +293,13 @@ func DueSoon(ctx context.Context, db Querier, schema Schema, of []RouteShard, wi
 }
 
 // discardedSQL finds each row by its key. ORDER BY and OFFSET 0 keep that plan, whatever the statistics say.
-const discardedSQL = `SELECT coalesce(json_object_agg(n, p.error), '{}') FROM unnest($3::bigint[]) AS n,
-	LATERAL (SELECT state, error FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq BETWEEN n AND n ORDER BY seq OFFSET 0) AS p
+const discardedSQL = `SELECT array_agg(n) FROM unnest($3::bigint[]) AS n,
+	LATERAL (SELECT state FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq BETWEEN n AND n ORDER BY seq OFFSET 0) AS p
 	WHERE p.state = 'discarded'`
 
-// Discarded returns which of the given messages are discarded, each with its last error. A relay
+// Discarded returns which of the given messages are discarded. A relay
 // calls it for parked messages that it has in flight. It is safe for concurrent use.
-func (c *Cursor) Discarded(ctx context.Context, seqs []int64) (found map[int64]string, err error) {
+func (c *Cursor) Discarded(ctx context.Context, seqs []int64) (found []int64, err error) {
 	if err := c.DB().QueryRow(ctx, c.schema.SQL(discardedSQL), c.claim.Route, c.claim.Shard, seqs).Scan(&found); err != nil {
 		return nil, fmt.Errorf("find discarded messages of shard %d of route %s: %w", c.claim.Shard, c.claim.Route, err)
 	}

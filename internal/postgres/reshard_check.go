@@ -9,7 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/adopted"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
@@ -56,7 +56,7 @@ const (
 	mustStopSQL = `SELECT owner FROM {s}.member WHERE expires > clock_timestamp()
 		UNION SELECT owner FROM {s}.cursor WHERE lease_until > clock_timestamp()
 		UNION SELECT 'a call of route ' || route FROM {s}.parked WHERE due_at > clock_timestamp()
-			AND (starts_with(error, '` + stored.LeftCall + `') OR starts_with(error, '` + stored.UnleasedCall + `'))
+			AND ` + errortext.IsLeftCallSQL + `
 		ORDER BY 1`
 )
 

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/postgres"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 )
@@ -29,7 +28,7 @@ func TestReshardRefusesAndChangesNothing(t *testing.T) {
 		"too many":            {shards: 66, want: "up to 64"},
 		"a relay":             {setup: `INSERT INTO postrider.member (owner, routes, expires) VALUES ('web-1', '{}', now() + '1 hour')`, want: "running: web-1"},
 		"a killed relay":      {setup: `UPDATE postrider.cursor SET lease_until = now() + '1 hour'`, want: "running: a"},
-		"a left call":         {setup: call + `'` + stored.CallMarker("a", "1", 0) + `'`, want: "a call of route route"},
+		"a left call":         {setup: call + `'its shard was released during its call, which continued in relay "a" (handover 1 after 0 crashes)'`, want: "a call of route route"},
 		"a missing migration": {setup: `UPDATE postrider.meta SET value = '16' WHERE name = 'version'`, want: "0017_wake"},
 		"a later version":     {setup: `UPDATE postrider.meta SET value = '99' WHERE name = 'version'`, want: "later version"},
 		"an edited function":  {setup: `CREATE OR REPLACE FUNCTION postrider.shard_of(key text) RETURNS integer RETURN 0`, want: "edited: shard_of"},

@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sweep"
 	"github.com/postrider/postrider/outbox"
@@ -90,7 +91,7 @@ const (
 		followers AS MATERIALIZED (SELECT f.seq FROM cursors AS c CROSS JOIN LATERAL (
 				SELECT seq FROM {s}.parked WHERE route = c.route AND shard = $1 AND seq > $2 AND seq <= (SELECT seq FROM last)
 					AND CASE WHEN state = 'failed' THEN closes OR $8::bigint < 0 OR changed_at > statement_timestamp() - $8 * interval '1 microsecond'
-							OR error = '` + coverage.DroppedError + `'
+							OR ` + errortext.ReasonSQL + ` = 'topic_dropped'
 						WHEN state IN ('expired', 'discarded') THEN changed_at > statement_timestamp() - $5 * interval '1 microsecond'
 						ELSE true END OFFSET 0) AS f),
 		free AS MATERIALIZED (
@@ -277,7 +278,7 @@ const (
 	//   - a message that has failed only because the route lost its topic,
 	//   - a row that somebody changes meanwhile.
 	cleanParkedSQL = `WITH page AS MATERIALIZED (
-			SELECT ctid AS row, seq, NOT closes AND due_at IS NULL AND NOT (state = 'failed' AND error = '` + coverage.DroppedError + `')
+			SELECT ctid AS row, seq, NOT closes AND due_at IS NULL AND NOT (state = 'failed' AND ` + errortext.ReasonSQL + ` = 'topic_dropped')
 				AND changed_at <= statement_timestamp() - $6 * interval '1 microsecond' AS old
 			FROM {s}.parked WHERE route = $1 AND state = $2 AND shard = $3 AND seq > $4 ORDER BY seq LIMIT $5),
 		gone AS (DELETE FROM {s}.parked WHERE ctid = ANY (ARRAY(

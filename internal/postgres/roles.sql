@@ -146,7 +146,7 @@ GRANT INSERT ON {{.Schema}}.audit_part TO {{.Operator}};
 
 -- An operator erases messages, with their errors and the audit's filters about them.
 GRANT UPDATE (xid, not_before, expires, key, content_type, headers, payload) ON {{.LogList}} TO {{.Operator}};
-GRANT UPDATE (closes, error, key, content_type, error_class, history) ON {{.Schema}}.parked TO {{.Operator}};
+GRANT UPDATE (closes, error, key, content_type, error_class, history, reason, waits_for, call_token, call_crashes, give_up_error) ON {{.Schema}}.parked TO {{.Operator}};
 GRANT UPDATE (filter, note) ON {{.Schema}}.audit TO {{.Operator}};
 GRANT UPDATE (erased_at) ON {{.Schema}}.member TO {{.Operator}};
 GRANT DELETE ON {{.Schema}}.receipt TO {{.Operator}};

@@ -104,7 +104,7 @@ const dumpVersionSQL = `(SELECT max(number) FROM (VALUES (1, 'cursor.pos'), (2, 
 			(5, 'fleet.relay'), (7, 'cursor.destination'), (8, 'enqueue_message'), (9, 'member.erased_at'), (11, 'cursor.coverage'),
 			(12, 'fire_timers(timestamptz, timestamptz, integer, bigint, interval)'), (13, 'capture_functions(regclass, text, jsonb)'),
 			(14, 'capture_trigger(text, jsonb)'), (17, 'inbox_claim(text, uuid[])'), (19, 'partition_names_'),
-			(20, 'commit_order(name, bigint, xid8)'), (21, 'cron_enqueue(text, text, timestamptz, uuid)')) AS added (number, object)
+			(20, 'commit_order(name, bigint, xid8)'), (21, 'cron_enqueue(text, text, timestamptz, uuid)'), (22, 'parked.give_up_error')) AS added (number, object)
 		WHERE object IN (SELECT unnest(ARRAY[proname::text, ` + signatureSQL + `]) FROM pg_proc WHERE pronamespace = schema_oid
 			UNION ALL SELECT substring(prosrc FROM 'partition_names_') FROM pg_proc WHERE pronamespace = schema_oid AND proname = 'capture_watch'
 			UNION ALL SELECT relname || '.' || attname FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid WHERE relnamespace = schema_oid))`

@@ -13,7 +13,6 @@ import (
 	"github.com/postrider/postrider/internal/prove/planted"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/outbox"
 )
 
 // A settle that saves only progress commits asynchronously. One that parks messages commits as the server's
@@ -191,89 +190,4 @@ func (c *Cursor) sendSettle(ctx context.Context, statement string, args []any, p
 	}
 	c.ctid = ctid
 	return strconv.ParseUint(xid, 10, 64)
-}
-
-// parkedChanges is what some outcomes change among the parked messages.
-type parkedChanges struct {
-	fromLog, fromParked parkedRows // messages to park, and parked messages to change
-	sent                []int64    // numbers of sent messages, which leave the table
-	touchedKeys         []string   // their order may change
-	refusedKeys         []string   // touchedKeys that have one more message in their way
-	// parkedTwice is set if a message from the message table was parked already.
-	parkedTwice bool
-	// newlyBlocked are the blocked and pending messages that take their place in their key now, in order.
-	// scheduledBlocked is set if one of them was scheduled.
-	newlyBlocked     []int64
-	scheduledBlocked bool
-}
-
-// parkedRows are the columns of the rows to write, in order of arrival.
-type parkedRows struct {
-	seqs, delays               []int64 // delays in microseconds
-	states                     []string
-	closesKey, operatorSettled []bool
-	attempts                   []int32
-	errors, classes            []string
-
-	// These are only for messages from the message table.
-	keys, topics []string
-	ids          []string // as text, which pgx can send in every mode
-}
-
-func (r *parkedRows) add(o *storage.Outcome, hold bool) {
-	d := &o.Delivery
-	r.seqs = append(r.seqs, d.Seq)
-	r.states = append(r.states, string(o.State))
-	r.closesKey = append(r.closesKey, o.Closes(hold))
-	r.operatorSettled = append(r.operatorSettled, d.Changed())
-	r.delays = append(r.delays, o.RetryAfter.Microseconds())
-	r.attempts = append(r.attempts, int32(min(o.Attempts, 1<<30)))
-	r.errors = append(r.errors, errorText(o.Error))
-	r.classes = append(r.classes, o.Class)
-	if !d.Parked {
-		r.keys = append(r.keys, d.Message.Key)
-		r.topics = append(r.topics, d.Message.Topic)
-		r.ids = append(r.ids, d.Message.ID.String())
-	}
-}
-
-// parkedChangesOf returns what the outcomes change among the parked messages. It returns nil if all
-// messages came from the message table and were sent.
-func parkedChangesOf(outcomes []storage.Outcome, hold bool) *parkedChanges {
-	var p parkedChanges
-	touched, refused := map[string]bool{}, map[string]bool{}
-	for i := range outcomes {
-		o := &outcomes[i]
-		d := &o.Delivery
-		switch {
-		case o.Returned(), o.State == outbox.StateSent && !d.Parked:
-			continue
-		case o.State == outbox.StateSent:
-			p.sent = append(p.sent, d.Seq)
-		case d.Parked:
-			p.fromParked.add(o, hold)
-		default:
-			p.fromLog.add(o, hold)
-		}
-		key := d.Message.Key
-		if key == "" {
-			continue
-		}
-		waits := o.State == outbox.StateBlocked || o.State == outbox.StatePending
-		if waits && d.Place == storage.PlaceNext {
-			p.newlyBlocked, p.scheduledBlocked = append(p.newlyBlocked, d.Seq), p.scheduledBlocked || d.Parked
-		}
-		if !touched[key] {
-			touched[key] = true
-			p.touchedKeys = append(p.touchedKeys, key)
-		}
-		if o.Closes(hold) && o.State != outbox.StateBlocked && !refused[key] {
-			refused[key] = true
-			p.refusedKeys = append(p.refusedKeys, key)
-		}
-	}
-	if p.sent == nil && p.fromLog.seqs == nil && p.fromParked.seqs == nil {
-		return nil
-	}
-	return &p
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/batching"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 )
 
@@ -50,7 +49,7 @@ func forEachRoute(sql string) string {
 
 // queueOf returns nil unless db comes from a source whose leases share their statements.
 func queueOf(db DB) *batching.Queue {
-	if db, ok := db.(contract.BatchingPool); ok {
+	if db, ok := db.(BatchingPool); ok {
 		return db.Batches()
 	}
 	return nil

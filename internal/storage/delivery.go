@@ -1,11 +1,11 @@
 package storage
 
 import (
-	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -62,9 +62,25 @@ type Delivery struct {
 	Arrival int64
 	// Attempts is the number of attempts that the message has already used.
 	Attempts int
-	// Error says why the message failed, if State is StateFailed. Otherwise it is empty, unless an earlier
-	// lease was released during the message's call, or its give-up function is next.
+	// Error says why the message failed, if State is StateFailed.
 	Error string
+	// Facts are zero unless the message was parked when it was received.
+	waits.Facts
+}
+
+// SetParked fills in what follows from a parked row's state and facts. Attempts must be set.
+func (d *Delivery) SetParked(state outbox.State, row *errortext.Row) {
+	d.Facts = row.Read()
+	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
+	d.Begun = d.Begun || showsBeginning(state, d.Attempts, d.Wait.Reason) // neither an operator nor an older relay sets the column
+	if d.Attempts == 0 {                                                  // an operator has retried it
+		d.GiveUp = nil
+	}
+}
+
+// showsBeginning reports whether a message with this state must have waits.Facts.Begun.
+func showsBeginning(state outbox.State, attempts int, reason waits.Reason) bool {
+	return attempts > 0 || state == outbox.StateRetrying || reason.IsLeftCall()
 }
 
 // Changed reports whether an operator has already settled the message. In that case the
@@ -75,7 +91,7 @@ func (d *Delivery) Changed() bool {
 
 // WasInterrupted reports whether a call with the message has outlived an earlier lease, and recorded no result.
 func (d *Delivery) WasInterrupted() bool {
-	return d.State != outbox.StateSent && (stored.IsLeftCall(d.Error) || strings.HasPrefix(d.Error, stored.UnleasedCall))
+	return d.State != outbox.StateSent && d.Wait.Reason.IsLeftCall()
 }
 
 // Outcome is the outcome of a delivery.
@@ -106,8 +122,12 @@ type Outcome struct {
 	// RetryAfter is the wait until the message is due again. It counts from the settling,
 	// by the database's clock.
 	RetryAfter time.Duration
-	// Error is the human-readable reason. It is empty for Sent.
+	// Error is the text of the error, for people. For waits.Turn and waits.Outage it is the destination's last one. It is
+	// empty for Sent, and if Wait says all.
 	Error string
+	// Facts replace those of the parked row, wherever Error does. Begun is only ever added. A blocked outcome without
+	// an error and facts keeps the row's. So does a discarded row, except after an attempt or a left call.
+	waits.Facts
 	// Class is the text of the error's outbox.Class, if the outcome comes from an attempt that the
 	// broker rejected. Otherwise it is empty.
 	Class string
@@ -115,6 +135,19 @@ type Outcome struct {
 	BrokerID string
 
 	Overtaken bool // it is parked as pending, and its key goes on
+}
+
+// Row returns the columns for the outcome's error and facts.
+func (o *Outcome) Row() errortext.Row {
+	facts := o.Facts
+	facts.Begun = facts.Begun || o.Delivery.Begun || showsBeginning(o.State, o.Attempts, o.Wait.Reason)
+	return errortext.Write(facts, o.Error)
+}
+
+// Text returns the error that operators see after the outcome.
+func (o *Outcome) Text() string {
+	row := o.Row()
+	return row.Text()
 }
 
 // Returned reports whether the outcome only returns the message to the store. In that case
@@ -148,4 +181,20 @@ func (o *Outcome) Closes(hold bool) bool {
 	default:
 		return false
 	}
+}
+
+// ParkedRow describes a parked message.
+type ParkedRow struct {
+	Seq, Arrival int64
+	Key          string
+	Closes       bool // later messages of its key wait for it
+	Wait         waits.Wait
+}
+
+// ScanParkedRow reads the number, the arrival, the key and closes, and then the columns of errortext.RowSQL.
+func ScanParkedRow(scan func(...any) error) (row ParkedRow, err error) {
+	var facts errortext.Row
+	err = scan(append([]any{&row.Seq, &row.Arrival, &row.Key, &row.Closes}, facts.Targets()...)...)
+	row.Wait = facts.Wait()
+	return row, err
 }

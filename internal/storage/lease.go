@@ -67,9 +67,9 @@ type Lease interface {
 	Reload(ctx context.Context, seqs []int64) ([]Delivery, error)
 	// Fragments returns how many ranges of unsettled numbers the last Settle has written. It must not wait.
 	Fragments() int
-	// Discarded returns those of the messages that are discarded, each with its last error. It only
-	// reads, and may run at the same time as the other methods.
-	Discarded(ctx context.Context, seqs []int64) (map[int64]string, error)
+	// Discarded returns those of the messages that are discarded. It only reads, and may run at the same time as the
+	// other methods.
+	Discarded(ctx context.Context, seqs []int64) ([]int64, error)
 	// Recycle takes back a slice that Receive has returned, and that nobody uses any more. It must not
 	// wait. It may run at the same time as the other methods, and after Close.
 	Recycle(empty []Delivery)
@@ -83,7 +83,7 @@ type Lease interface {
 	HadParked() bool
 	// ListParked returns up to limit parked messages of an outbox.State whose numbers follow after, in the
 	// order of their numbers. It only reads, and may run at the same time as the other methods.
-	ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error)
+	ListParked(ctx context.Context, state string, after int64, limit int) ([]ParkedRow, error)
 	// Recall makes the messages with the given sequence numbers due immediately, if they are
 	// parked as pending. Others stay as they are. It may run concurrently with Receive, but not
 	// with Settle. Recall does not retain the slice. The error is ErrFenced if another relay has
@@ -107,14 +107,13 @@ type Lease interface {
 
 	// With the rest, calls and their results outlive the lease.
 	//
-	// The lease first hands the messages of its running calls back with a stored.CallMarker as their error: as pending for
+	// The lease first hands the messages of its running calls back with waits.Running and a token: as pending for
 	// one lease, or as blocked behind another message of their batch. That also works for a discarded message. A row is
-	// leased while its error begins with stored.LeftCall and its due time lies ahead. A retry skips a leased row and
-	// those of its batch. A discard or an erasure keeps the lease, so the key stays closed. Receive returns such an error in
-	// Delivery.Error.
+	// leased while its reason is that of a left call and its due time lies ahead. A retry skips a leased row and
+	// those of its batch. A discard or an erasure keeps the lease, so the key stays closed.
 	//
-	// RenewCalls and EndCalls change only rows that have the marker. They work after Close, and after an older relay has moved the route.
-	// All three lock the cursor's row first, but do not need its token. They may be called again after an error.
+	// RenewCalls and EndCalls change only rows that are running with the token. They work after Close.
+	// All three lock the cursor's row first, but do not need the lease's own token. They may be called again after an error.
 
 	// HandBack records the outcomes that handback.Select chooses, in one transaction, and extends the lease. It uses nothing
 	// that the lease has read, so it works after an error or a revocation. The error wraps ErrFenced if a later lease
@@ -122,12 +121,12 @@ type Lease interface {
 	HandBack(ctx context.Context, outcomes []Outcome) error
 	// RenewCalls moves the due time of the leased rows one lease ahead. It leaves a due row alone, because the holder
 	// may have read it. It returns the numbers of the rows that are blocked, or leased and not discarded.
-	RenewCalls(ctx context.Context, marker string, seqs []int64) (held []int64, err error)
+	RenewCalls(ctx context.Context, token string, seqs []int64) (held []int64, err error)
 	// ServerChanged reports whether the database has failed over or restarted since the lease was granted. It works after Close.
 	ServerChanged(ctx context.Context) (bool, error)
 	// EndCalls records a success in any row, and another outcome only in a leased one. It removes no row and opens no
 	// key, because the holder counts them. The holder receives a success as StateSent, and a failure that must not
 	// block its key as released. Without a success, a discarded message stays discarded. Its lease then ends, unless
-	// the outcome's error is stored.CallCutOff. A blocked row takes only the outcome's error.
-	EndCalls(ctx context.Context, marker string, outcomes []Outcome) error
+	// the outcome is waits.CutOff. A blocked row takes only the outcome's error and facts.
+	EndCalls(ctx context.Context, token string, outcomes []Outcome) error
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -50,7 +49,7 @@ func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 		column(t, handle, "UPDATE "+parked+" SET "+due+" = "+later+" WHERE state = 'pending'")
 		mark := func(relay, state, set string) (row string) {
 			row = column(t, handle, "SELECT arrival FROM "+parked+" WHERE route <> 'jobs' AND state = '"+state+"' AND error NOT LIKE 'its %'")[0]
-			text := fmt.Sprintf("%s%q stopped, in the call that began with message %s", stored.UnleasedCall, relay, uuid.Nil)
+			text := fmt.Sprintf("%s%q stopped, in the call that began with message %s", unleasedCall, relay, uuid.Nil)
 			column(t, handle, "UPDATE "+parked+" SET error = '"+text+"'"+set+" WHERE arrival = "+row)
 			return row
 		}
@@ -61,7 +60,7 @@ func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 
 		others, itself := "SELECT * FROM "+parked+" WHERE arrival <> "+left, "SELECT state, attempts, error, closes FROM "+parked+" WHERE arrival = "+left
 		othersBefore, itselfBefore := column(t, handle, others), column(t, handle, itself)
-		if !slices.ContainsFunc(othersBefore, func(row string) bool { return strings.Contains(row, stored.LeftCall) }) {
+		if !slices.ContainsFunc(othersBefore, func(row string) bool { return strings.Contains(row, "its shard was released during its call") }) {
 			t.Fatal("there is no leased call")
 		}
 		if kind != "sqlite" { // a relay of another route is in the middle of a transaction
@@ -140,3 +139,6 @@ func inboxStore(kind string, handle *sql.DB) inbox.Store[*sql.Tx] {
 		"postgres": pgstore.SQLInbox{DB: handle}, "sqlite": sqlitestore.Inbox{DB: handle}, "mysql": mysqlstore.Inbox{DB: handle},
 	}[dialect(kind)]
 }
+
+// unleasedCall begins the error of a message in a call that 0.6.0 has left behind.
+const unleasedCall = "its handler was still running when relay "

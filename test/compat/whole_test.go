@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/postrider/postrider/internal/connect/mysqlurl"
-	"github.com/postrider/postrider/internal/storage/stored"
 )
 
 // columnsSQL lists the tables of each dialect with their columns.
@@ -65,7 +64,7 @@ func migrateKeepingEveryRow(t *testing.T, version, db string) {
 		except = append(except, "postrider.cursor token", "postrider.mark", "postrider.member")
 	}
 	handle, before := connect(t, db), rowsByQuery(t, db, except...)
-	isLeftCall := func(row string) bool { return strings.Contains(row, stored.UnleasedCall) }
+	isLeftCall := func(row string) bool { return strings.Contains(row, unleasedCall) }
 	rows := 0
 	for _, found := range before {
 		rows += len(found)

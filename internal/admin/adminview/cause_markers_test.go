@@ -4,20 +4,27 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
-func TestCauseTranslatesStoredMarkers(t *testing.T) {
-	pending := func(marker string) admin.Standing { return admin.Standing{State: outbox.StatePending, Error: marker} }
+// waiting returns the standing of a message that a relay has parked with this wait.
+func waiting(state outbox.State, reason waits.Reason, destination, lastError string) admin.Standing {
+	row := errortext.Write(waits.Facts{Wait: waits.Wait{Reason: reason, For: destination}}, lastError)
+	return admin.Standing{State: state, Error: row.Text(), Wait: row.Wait()}
+}
+
+func TestCauseSaysWhatAMessageWaitsFor(t *testing.T) {
+	const pending = outbox.StatePending
 	for want, s := range map[string]admin.Standing{
-		"waiting in a large backlog (not an error)":                         pending("waits for its turn in a large backlog"),
-		"waiting while the destination rejects messages: too large":         pending("waits for its turn among refused messages; the destination's last error: too large"),
-		"waiting until destination orders is available: dial: no such host": pending("waits for destination orders: dial: no such host"),
-		"waiting until destination is available: timeout":                   pending("waits for destination : timeout"),
-		"waiting for the slow destination orders (not an error)":            pending("waits for destination orders, which is slow"),
-		"was waiting in a large backlog (not an error)":                     {State: outbox.StateExpired, Error: "waits for its turn in a large backlog"},
-		"its topic was removed from the route before it was sent":           {State: outbox.StateFailed, Error: coverage.DroppedError},
+		"waiting in a large backlog (not an error)":                         waiting(pending, waits.Turn, "", ""),
+		"waiting while the destination rejects messages: too large":         waiting(pending, waits.Turn, "", "too large"),
+		"waiting until destination orders is available: dial: no such host": waiting(pending, waits.Outage, "orders", "dial: no such host"),
+		"waiting until destination is available: timeout":                   waiting(pending, waits.Outage, "", "timeout"),
+		"waiting for the slow destination orders (not an error)":            waiting(pending, waits.Turn, "orders", ""),
+		"was waiting in a large backlog (not an error)":                     waiting(outbox.StateExpired, waits.Turn, "", ""),
+		"its topic was removed from the route before it was sent":           waiting(outbox.StateFailed, waits.TopicDropped, "", ""),
 		"waits for the invoice":                                             {State: outbox.StateRetrying, Class: "retryable", Error: "waits for the invoice"},
 		"queued by an operator":                                             {State: outbox.StateRetrying, Queued: true, Error: "rejected"},
 	} {
@@ -32,7 +39,7 @@ func TestReasonBeginsWithTheAnswerOfAWebhook(t *testing.T) {
 	const reason = "503 Service Unavailable, from http://shop/hooks"
 	for want, s := range map[string]admin.Standing{
 		reason: {State: outbox.StateFailed, Class: "retryable", Error: err},
-		"waiting until destination shop is available: " + reason: {State: outbox.StatePending, Error: "waits for destination shop: " + err},
+		"waiting until destination shop is available: " + reason: waiting(outbox.StatePending, waits.Outage, "shop", err),
 	} {
 		if got := Reason(s); got != want {
 			t.Errorf("%q is shown as %q, want %q", s.Error, got, want)

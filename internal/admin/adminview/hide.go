@@ -1,18 +1,17 @@
 package adminview
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/transport/scheme"
 )
 
 // Hidden replaces a text that could quote a payload or a header.
-const Hidden = "(hidden)"
+const Hidden = errortext.Hidden
 
 // Hide returns Hidden, unless the text is empty.
 func Hide(text string) string {
@@ -22,27 +21,13 @@ func Hide(text string) string {
 	return Hidden
 }
 
-// relaysWords finds the part of an error that says what the relay does with the message. Pages and actions
-// depend on it, and a handler has no say in it.
-var relaysWords = regexp.MustCompile(`^(?:` + stored.WaitsForTurn + `|` + stored.WaitsForDestination + `)[^:]*:? ?|` +
-	stored.Snoozed + `[\d.hms]+:? ?|` + stored.PartlyCommitted)
-
 // HideError removes from an error of a route what could quote a payload: the response of a webhook's
 // receiver, and all that a handler has said. route is nil if it is not known.
-func HideError(route *admin.RouteStatus, text string) string {
+func HideError(route *admin.RouteStatus, reason waits.Reason, text string) string {
 	if route != nil && sendsToBroker(route) {
-		return stored.HideReceiversWords(text)
+		return errortext.HideReceiversWords(text)
 	}
-	kept := relaysWords.FindString(text)
-	switch {
-	case text == kept, text == coverage.DroppedError, text == coverage.WaitsError, stored.IsLeftCall(text):
-		return text
-	case strings.Contains(text, stored.NoFunction): // the status depends on these words, but a handler could write the rest
-		return kept + stored.NoFunction + " " + Hidden
-	case kept == stored.PartlyCommitted:
-		return Hidden + "; " + kept
-	}
-	return kept + Hidden
+	return errortext.HideHandlersWords(reason, text)
 }
 
 // sendsToBroker is false in doubt, because a Go program can give a handler's route any destination, or none.
@@ -69,14 +54,15 @@ func HideInStatus(s *admin.Status) {
 	}
 	for i := range s.Routes {
 		r := &s.Routes[i]
-		r.LastError = HideError(r, r.LastError)
+		r.LastError = HideError(r, r.LastReason, r.LastError)
 		for j := range r.Parked {
-			r.Parked[j].LastError = HideError(r, r.Parked[j].LastError)
-			r.Parked[j].NoFunction = HideError(r, r.Parked[j].NoFunction)
+			c := &r.Parked[j]
+			c.LastError = HideError(r, c.LastReason, c.LastError)
+			c.NoFunction = HideError(r, waits.NoFunction, c.NoFunction)
 		}
 		for j := range r.Troubles {
 			if t := &r.Troubles[j]; t.Class != "store" && t.Class != "disk" { // those are the database's errors
-				t.Error = HideError(r, t.Error)
+				t.Error = HideError(r, waits.None, t.Error)
 			}
 		}
 	}

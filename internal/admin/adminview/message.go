@@ -9,9 +9,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/coverage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/timers"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -94,28 +94,23 @@ func Attempts(s admin.Standing) string {
 }
 
 // Cause returns why a message is unsent. That is its last error, unless an operator has retried it since,
-// or a relay has stored a marker in place of an error.
+// or it waits for something else.
 func Cause(s admin.Standing) string {
-	switch {
+	switch reason := s.Wait.Reason; {
 	case s.Queued:
 		return (&admin.Group{Queued: true}).Title()
-	case s.Error == coverage.DroppedError:
-		return ReasonFirst(s.Error)
-	case stored.IsLeftCall(s.Error):
-		return stored.WithoutNonce(s.Error)
-	case !strings.HasPrefix(s.Error, stored.Waits) || s.Class != "":
-		return s.Error
+	case reason == waits.TopicDropped:
+		return s.ErrorTitle()
+	case reason != waits.Turn && reason != waits.Outage:
+		return errortext.WithoutHandover(s.Wait, s.Error)
 	case s.State == outbox.StatePending, s.State == outbox.StateBlocked:
-		return waitingFor(s.Error)
+		return waitingFor(s)
 	}
-	return "was " + waitingFor(s.Error) // until it expired or was discarded
+	return "was " + waitingFor(s) // until it expired or was discarded
 }
 
 // Reason is Cause for a narrow column: an error begins with its reason, such as the HTTP status.
-func Reason(s admin.Standing) string { return ReasonFirst(Cause(s)) }
-
-// ReasonFirst returns an error with its reason first, as the groups of failures show it.
-func ReasonFirst(err string) string { return (&admin.Group{Error: err}).Title() }
+func Reason(s admin.Standing) string { return errortext.ReasonFirst(Cause(s)) }
 
 // Class returns the word for an error's class. People would read "retryable" as a promise of another
 // attempt, also beside a message that has used up its attempts.
@@ -126,19 +121,16 @@ func Class(class string) string {
 	return class
 }
 
-// waitingFor translates the marker of a postponed message.
-func waitingFor(marker string) string {
-	if marker == stored.WaitsInBacklog {
-		return "waiting in a large backlog (not an error)"
+// waitingFor describes a waits.Turn or a waits.Outage.
+func waitingFor(s admin.Standing) string {
+	lastError := errortext.ReasonFirst(errortext.DestinationError(s.Wait, s.Error))
+	switch {
+	case s.Wait.Reason == waits.Outage:
+		return "waiting until " + strings.TrimSpace("destination "+s.Wait.For) + " is available: " + lastError
+	case s.Wait.For != "":
+		return "waiting for the slow destination " + s.Wait.For + " (not an error)"
+	case lastError != "":
+		return "waiting while the destination rejects messages: " + lastError
 	}
-	if lastError, ok := strings.CutPrefix(marker, stored.WaitsAmongRefused); ok {
-		return "waiting while the destination rejects messages: " + ReasonFirst(lastError)
-	}
-	if rest, ok := strings.CutPrefix(marker, stored.WaitsForDestination); ok {
-		if name, lastError, isOutage := strings.Cut(rest, stored.BeforeError); isOutage {
-			return "waiting until " + strings.TrimSpace("destination "+name) + " is available: " + ReasonFirst(lastError)
-		}
-		return "waiting for the slow destination " + strings.TrimSuffix(rest, stored.IsSlow) + " (not an error)"
-	}
-	return "waiting for " + strings.TrimPrefix(marker, stored.Waits)
+	return "waiting in a large backlog (not an error)"
 }

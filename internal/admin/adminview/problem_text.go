@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
@@ -136,7 +136,7 @@ func (p Problem) ErrorLabel() string {
 		return phrase.PlainError
 	}
 	label := descriptionOf(p.Finding).Label()
-	if label == phrase.PlainError && p.Kind == admin.KindRetrying && IsSnooze(p.Error) {
+	if label == phrase.PlainError && p.Kind == admin.KindRetrying && p.Reason == waits.Snoozed {
 		return "Reason"
 	}
 	return label
@@ -179,9 +179,6 @@ func (p Problem) Steps(stepsOf func(admin.Finding) []phrase.Step) (steps []phras
 	}
 	return append(slices.Clone(first), phrase.Say(phrase.Escape(example, "")))
 }
-
-// IsSnooze reports whether a message's error is that of outbox.Snooze.
-func IsSnooze(err string) bool { return strings.Contains(err, stored.Snoozed) }
 
 // descriptionOf returns the parts of a finding's Text. The caller may change them.
 func descriptionOf(f admin.Finding) phrase.Description {

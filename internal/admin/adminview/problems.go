@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 )
@@ -221,7 +222,7 @@ func (p *Problem) sharpen(groups admin.Groups) {
 // the first message got the state.
 func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time.Time) {
 	groups := slices.DeleteFunc(slices.Clone(all.Groups), func(g admin.Group) bool {
-		return g.Route != p.Route || g.State != state || g.Queued || IsSnooze(g.Error) != IsSnooze(p.Error)
+		return g.Route != p.Route || g.State != state || g.Queued || g.Reason.IsSnooze(g.Class) != (p.Reason == waits.Snoozed)
 	})
 	if len(groups) == 0 {
 		return time.Time{}
@@ -239,7 +240,7 @@ func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time
 		case len(groups) > 1:
 			d.ErrorLabel = "The most frequent" + ofCauses
 		}
-		p.Text, p.Finding.ErrorLabel, p.Error = d.String(), d.ErrorLabel, d.Error
+		p.Text, p.Finding.ErrorLabel, p.Error, p.Reason = d.String(), d.ErrorLabel, d.Error, largest.Reason
 	}
 	return slices.MinFunc(groups, func(a, b admin.Group) int { return a.First.Compare(b.First) }).First
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -75,7 +76,7 @@ func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []strin
 				return err
 			}
 			for _, m := range w.Items {
-				if m.Error == stored.CallSucceeded {
+				if m.Wait.Reason == waits.Succeeded {
 					m.State = outbox.StateSent
 				}
 				if m.Expires.Equal(stored.ErasedExpires) && slices.Contains(unsent, m.State) { // no relay has noticed it yet

@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres"
 )
 
@@ -25,7 +24,7 @@ const primaryStartSQL = `SELECT pg_postmaster_start_time() WHERE NOT pg_is_in_re
 // The check runs in the background, because a host that does not answer delays each connect. It
 // ends by itself. If it cannot connect, the open connections go on working.
 func (s *Store) followAddress(ctx context.Context) {
-	pool, ok := s.cfg.Pool.(contract.ConfiguredPool[*pgxpool.Config])
+	pool, ok := s.cfg.Pool.(postgres.ConfiguredPool)
 	now, due := time.Now(), s.nextAddressCheck.Load()
 	if !ok || now.UnixNano() < due {
 		return
@@ -63,7 +62,7 @@ func startOfPrimary(ctx context.Context, c *pgxpool.Config) (started time.Time, 
 
 // resetPool makes new statements run on new connections, if the pool can do that.
 func resetPool(db postgres.DB) {
-	if pool, ok := db.(contract.ResettablePool); ok {
+	if pool, ok := db.(postgres.ResettablePool); ok {
 		pool.Reset()
 	}
 }

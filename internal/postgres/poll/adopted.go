@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/captured"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -32,17 +33,17 @@ func (l *lease) loadAdopted(ctx context.Context, db postgres.DB, route string) e
 }
 
 // markAdopted writes the final outcomes into the adopted table. It comes before the settle, so that
-// no row is still pending once its message counts as sent. marker is that of left calls, or empty.
-func (l *lease) markAdopted(ctx context.Context, marker string, outcomes []storage.Outcome) error {
+// no row is still pending once its message counts as sent. token is that of left calls, or empty.
+func (l *lease) markAdopted(ctx context.Context, token string, outcomes []storage.Outcome) error {
 	args := l.markArgs(outcomes)
 	if args == nil {
 		return nil
 	}
 	// The commit need not wait for the disk. A crash that loses it also loses the later settle.
 	db, statement := l.cursor.DB(), `SELECT set_config('synchronous_commit', 'off', true), `+l.markSQL()
-	if marker != "" { // the lease is closed, so the marker must prove the history
-		statement += ` WHERE EXISTS (SELECT FROM ` + l.store.cfg.Schema.Table("parked") + ` WHERE id = ANY ($1::text[]::uuid[]) AND error = $4)`
-		db, args = l.store.cfg.Pool, append(args, marker)
+	if token != "" { // the lease is closed, so the token must prove the history
+		statement += ` WHERE EXISTS (SELECT FROM ` + l.store.cfg.Schema.Table("parked") + ` WHERE id = ANY ($1::text[]::uuid[]) AND ` + errortext.TokenSQL + ` = $4)`
+		db, args = l.store.cfg.Pool, append(args, token)
 	}
 	_, err := db.Exec(ctx, statement, args...)
 	return l.explainMarkError(ctx, db, err)

@@ -35,8 +35,8 @@ func (l *lease) HandBack(ctx context.Context, outcomes []storage.Outcome) error 
 }
 
 // RenewCalls implements storage.Lease.
-func (l *lease) RenewCalls(ctx context.Context, marker string, seqs []int64) ([]int64, error) {
-	return l.cursor.RenewCalls(ctx, marker, seqs)
+func (l *lease) RenewCalls(ctx context.Context, token string, seqs []int64) ([]int64, error) {
+	return l.cursor.RenewCalls(ctx, token, seqs)
 }
 
 // ServerChanged implements storage.Lease.
@@ -44,10 +44,10 @@ func (l *lease) ServerChanged(ctx context.Context) (bool, error) { return l.curs
 
 // EndCalls implements storage.Lease. It marks failures in an adopted table, because the shard's holder may
 // never receive them. The holder marks the sent messages.
-func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []storage.Outcome) error {
+func (l *lease) EndCalls(ctx context.Context, token string, outcomes []storage.Outcome) error {
 	failed := slices.DeleteFunc(slices.Clone(outcomes), func(o storage.Outcome) bool { return o.State != outbox.StateFailed })
-	if err := l.markAdopted(ctx, marker, failed); err != nil {
+	if err := l.markAdopted(ctx, token, failed); err != nil {
 		return err
 	}
-	return l.cursor.EndCalls(ctx, marker, outcomes)
+	return l.cursor.EndCalls(ctx, token, outcomes)
 }

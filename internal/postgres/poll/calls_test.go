@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -23,15 +23,16 @@ func TestALeftCallMarksItsFailureInAnAdoptedTable(t *testing.T) {
 	f.old.enqueue(f.old.pool, "", "job 1")
 	got, err := lease.Receive(t.Context(), 1)
 	must(t, err)
-	marker := stored.CallMarker("old", "1", 0)
-	must(t, lease.HandBack(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}}))
+	const token = "A-1"
+	running := waits.Facts{Wait: waits.Wait{Reason: waits.Running, Call: waits.Call{Token: token}}}
+	must(t, lease.HandBack(t.Context(), []storage.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Facts: running}}))
 	must(t, lease.Close(t.Context()))
 
 	failure := []storage.Outcome{{Delivery: got[0], State: outbox.StateFailed, Attempts: 1, Error: "rejected"}}
-	must(t, lease.EndCalls(t.Context(), marker, failure))
+	must(t, lease.EndCalls(t.Context(), token, failure))
 	f.old.waitFor(`SELECT ARRAY(SELECT sent FROM marks) = '{false}'`)
 
 	f.mislead("adopted_jobs_mark")
-	must(t, lease.EndCalls(t.Context(), marker, failure))
+	must(t, lease.EndCalls(t.Context(), token, failure))
 	f.next.waitFor(`SELECT NOT EXISTS (SELECT FROM marks)`)
 }

@@ -74,7 +74,7 @@ func (l *listener) run() error {
 	if obstacle, err := pgwake.Find(ctx, conn, l.schema); err != nil || obstacle != pgwake.None {
 		return err
 	}
-	if _, limited := l.pool.(contract.LimitedPool); !limited {
+	if _, limited := l.pool.(postgres.LimitedPool); !limited {
 		pooled.Hijack() // the application and its handlers may need all of the pool
 	}
 	defer conn.Close(l.ctx) //nolint:errcheck // the session must not be used again

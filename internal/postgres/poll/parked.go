@@ -10,8 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/batching"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 )
 
 // LimitParked implements storage.Lease.
@@ -137,13 +138,13 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 }
 
 // Discarded returns those of the messages that are discarded, each with its last error.
-func (l *lease) Discarded(ctx context.Context, seqs []int64) (map[int64]string, error) {
+func (l *lease) Discarded(ctx context.Context, seqs []int64) ([]int64, error) {
 	return l.cursor.Discarded(ctx, seqs)
 }
 
 // listParkedSQL compares whole rows, so that only the index of the state fits. The primary key would scan
 // the messages of all other states.
-const listParkedSQL = `SELECT seq, arrival, key, closes, left(error, 400) FROM {s}.parked
+const listParkedSQL = `SELECT seq, arrival, key, closes, ` + errortext.RowSQL + ` FROM {s}.parked
 	WHERE (state, route, shard, seq) > ($3, $1, $2, $4) AND (state, route, shard) <= ($3, $1, $2)
 	ORDER BY state, route, shard, seq LIMIT $5`
 
@@ -151,13 +152,13 @@ const listParkedSQL = `SELECT seq, arrival, key, closes, left(error, 400) FROM {
 func (l *lease) HadParked() bool { return l.cursor.AnyParked }
 
 // ListParked implements storage.Lease.
-func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
+func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]storage.ParkedRow, error) {
 	at := l.routeShard()
 	sql := l.store.cfg.Schema.LogSQL(listParkedSQL, at.Shard)
 	rows, err := l.cursor.DB().Query(ctx, sql, at.Route, at.Shard, state, after, limit)
-	var list []contract.ParkedRow
+	var list []storage.ParkedRow
 	if err == nil {
-		list, err = pgx.CollectRows(rows, pgx.RowToStructByPos[contract.ParkedRow])
+		list, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (storage.ParkedRow, error) { return storage.ScanParkedRow(row.Scan) })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list parked messages of shard %d of route %s: %w", at.Shard, at.Route, err)

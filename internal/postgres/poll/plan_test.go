@@ -59,7 +59,7 @@ func TestPlansOnLargeTables(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := lease.(interface {
-		Discarded(context.Context, []int64) (map[int64]string, error)
+		Discarded(context.Context, []int64) ([]int64, error)
 	}).Discarded(t.Context(), []int64{5, 6, 7}); err != nil {
 		t.Fatal(err)
 	}

@@ -106,7 +106,7 @@ type Store struct {
 const lockWaitsAtOnce = postgres.DefaultShards
 
 // sharingPool makes the cursors that use it share their statements, and the places to wait for locks.
-// It implements contract.LeasePool.
+// It implements postgres.LeasePool.
 type sharingPool struct {
 	postgres.DB
 	store *Store

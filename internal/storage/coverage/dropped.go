@@ -8,7 +8,7 @@ import (
 )
 
 // A route has dropped a message if it lost the topic before it had sent it. The message has then failed
-// with DroppedError, is scheduled, or is owed and unrouted. This file says what the other routes have
+// with waits.TopicDropped, is scheduled, or is owed and unrouted. This file says what the other routes have
 // done with it. In doubt, none has sent it.
 
 // Fate is what has become of a dropped message.
@@ -27,7 +27,7 @@ type Parked struct {
 	Seq     int64
 	Topic   string // may be empty unless it has failed
 	State   outbox.State
-	Dropped bool // it has failed with DroppedError
+	Dropped bool // it has failed with waits.TopicDropped
 	Replay  bool
 	Deleted bool // it has failed or is scheduled, and its message table no longer has it
 }

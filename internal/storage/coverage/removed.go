@@ -8,7 +8,7 @@ import (
 )
 
 // A topic is removed when the latest subscription lacks it, and no live relay has it. Until its grace
-// period ends, its messages are parked with WaitsError when their turn comes, and their keys go on. Such a
+// period ends, its messages are parked with waits.Topic when their turn comes, and their keys go on. Such a
 // message is overtaken: it is pending, and does not close its key.
 
 // Live has the owners on the roster, and says whether each serves the route. Nil means that the roster
@@ -50,7 +50,7 @@ func (c *Cursor) Ordered(live Live) []string {
 type Keys interface {
 	// OvertakenTopics returns the topics of the overtaken messages.
 	OvertakenTopics(ctx context.Context) ([]string, error)
-	// Rejoin turns all pending messages with WaitsError into blocked ones, with their present arrival.
+	// Rejoin turns all pending messages with waits.Topic into blocked ones, with their present arrival.
 	// Afterwards no blocked message is due.
 	Rejoin(ctx context.Context) error
 	// ClosingTopics returns the topics of the pending and retrying messages that close their keys.

@@ -25,15 +25,6 @@ import (
 // GraceLeases is the grace period, in leases: how long a subscription outlives its last relay, at least.
 const GraceLeases = 4
 
-// These are the errors of parked messages whose topic the relay lacked. Stores compare them, so the
-// texts are part of the storage format.
-const (
-	// WaitsError marks a pending message. It is due again whenever the lease is taken.
-	WaitsError = "waiting for a relay of this route that takes the topic"
-	// DroppedError marks a failed message. Retention does not delete it.
-	DroppedError = "no relay of this route takes the topic any more: add the topic and retry, or discard"
-)
-
 // Subscription is a list of topics that some relays of a route take. The route owes its messages.
 // A route's only subscription needs no heartbeat, so nothing is written outside a rollout.
 type Subscription struct {

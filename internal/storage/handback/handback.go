@@ -61,6 +61,9 @@ func Select(outcomes []storage.Outcome, rows map[int64]Row, saved coverage.Progr
 			plan.Erased = append(plan.Erased, storage.Outcome{Delivery: *d, State: outbox.StateExpired})
 			d.Parked, row.State = true, outbox.StateDiscarded
 		}
+		if row.State == outbox.StateDiscarded {
+			o.GiveUp = nil // it may quote an erased message
+		}
 		if row.takes(&o) {
 			plan.Outcomes = append(plan.Outcomes, o)
 		}
@@ -77,7 +80,7 @@ func (r Row) takes(o *storage.Outcome) bool {
 		return true
 	case hasAttempt: // a write has succeeded whose response was lost
 		return false
-	case stored.IsLeftCall(o.Error): // the call may be running, whatever an operator has done
+	case o.Wait.Reason.IsLeftCall(): // the call may be running, whatever an operator has done
 		return true
 	}
 	return !isRetried && r.State != outbox.StateFailed && r.State != outbox.StateDiscarded

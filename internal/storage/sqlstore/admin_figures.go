@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/backlog"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/statecount"
@@ -25,10 +26,9 @@ const (
 	// messages it has a copy of its columns, which a scheduled or expiring one has anyway.
 	requeuedSQL = `(state = 'pending' AND attempts = 0 AND error_class = '' AND created_at IS NOT NULL
 		AND (coalesce(not_before, expires) IS NULL OR length(history) > length('[]')))`
-	snoozedSQL = `(state = 'retrying' AND error_class = '' AND instr(error, '` + statecount.SnoozeMarker + `') > 0)`
+	snoozedSQL = `(state = 'retrying' AND ` + errortext.IsSnoozeSQL + `)`
 	// hasErrorSQL is true if the message's error is the reason why it is unsent.
-	hasErrorSQL = `(error <> '' AND NOT ` + queuedSQL + ` AND NOT (state = 'pending' AND instr(error, '` + statecount.WaitMarker + `') = 1)
-	AND instr(error, '` + statecount.CallMarker + `') <> 1)`
+	hasErrorSQL = `(NOT ` + queuedSQL + ` AND ` + errortext.IsFaultSQL + `)`
 
 	// These select up to ?4 messages of the route ?1, the state ?2 and the shard ?3, from either end.
 	ofStateSQL      = ` FROM postrider_parked {index by_state} WHERE route = ?1 AND state = ?2 AND shard = ?3`
@@ -47,7 +47,7 @@ const (
 
 	// heldKeysSQL selects up to ?3 keys that failed messages block on the shard ?2 of the route ?1. heldSQL counts
 	// them, and up to ?3 messages behind them.
-	heldKeysSQL = `SELECT DISTINCT key FROM postrider_parked {sqlite}INDEXED BY postrider_parked_closing{mysql}{index by_key}{end}
+	heldKeysSQL = `SELECT DISTINCT key FROM postrider_parked {by_closing}
 	WHERE route = ?1 AND shard = ?2 AND {closing} AND state = 'failed' AND due IS NULL LIMIT ?3`
 	heldSQL = `SELECT (SELECT count(*) FROM (` + heldKeysSQL + `) AS k), (SELECT count(*) FROM (SELECT 1 FROM (` + heldKeysSQL + `) AS k
 	{then} postrider_parked AS p {sqlite}INDEXED BY postrider_parked_blocked{mysql}{index by_key}{end}
@@ -56,7 +56,7 @@ const (
 	// lastErrorSQL and firstErrorSQL return the error with the highest number, and a snooze only if there is no other.
 	lastErrorSQL   = errorsBeginSQL + lastOfStateSQL + errorsEndSQL
 	firstErrorSQL  = errorsBeginSQL + firstOfStateSQL + errorsEndSQL
-	errorsBeginSQL = `SELECT e.error, e.changed_at, p.snoozed FROM (
+	errorsBeginSQL = `SELECT e.error, ` + errortext.ReasonSQL + `, e.changed_at, p.snoozed FROM (
 	SELECT seq, ` + hasErrorSQL + ` AS has_error, ` + snoozedSQL + ` AS snoozed`
 	errorsEndSQL = `) AS p {then} postrider_parked AS e
 	WHERE p.has_error AND e.route = ?1 AND e.shard = ?3 AND e.seq = p.seq ORDER BY p.snoozed, p.seq DESC LIMIT 1`
@@ -116,7 +116,7 @@ func (r *statusReader) lastErrors(route string, shard int, count *admin.StateCou
 	}{{lastErrorSQL, 1}, {lastErrorSQL, depth}, {firstErrorSQL, depth}} {
 		e := statecount.LastError{State: state}
 		var at sql.NullInt64
-		err := r.tx.QueryRowContext(r.ctx, search.statement, route, state, shard, search.limit).Scan(&e.Text, &at, &e.Snoozed)
+		err := r.tx.QueryRowContext(r.ctx, search.statement, route, state, shard, search.limit).Scan(&e.Text, &e.Reason, &at, &e.Snoozed)
 		if errors.Is(err, sql.ErrNoRows) {
 			continue
 		}

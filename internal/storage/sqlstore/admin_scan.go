@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/unrouted"
 	"github.com/postrider/postrider/internal/text/topics"
@@ -20,7 +21,8 @@ import (
 const (
 	// If a blocked message has no copy, its columns come from the message table.
 	scanColumns = ` n.seq, coalesce(l.id, p.id), coalesce(l.topic, p.topic), coalesce(l.key, p.key), coalesce(l.type, p.type), coalesce(l.created_at, p.created_at),
-	coalesce(l.not_before, p.not_before), coalesce(l.expires, p.expires), p.state, coalesce(p.attempts, 0), coalesce(p.error, ''), p.due, p.changed_at, coalesce(p.state = 'failed' AND p.closes AND p.due IS NULL, 0), coalesce(p.replay, 0), coalesce(p.error_class, '') `
+	coalesce(l.not_before, p.not_before), coalesce(l.expires, p.expires), p.state, coalesce(p.attempts, 0), coalesce(p.error, ''), p.due, p.changed_at, coalesce(p.state = 'failed' AND p.closes AND p.due IS NULL, 0), coalesce(p.replay, 0), coalesce(p.error_class, ''),
+	` + errortext.ReasonSQL + `, coalesce(p.waits_for, '') `
 
 	scanJoins = ` LEFT JOIN {log} AS l ON l.seq = n.seq LEFT JOIN postrider_parked AS p ON p.route = ?1 AND p.shard = ?2 AND p.seq = n.seq ORDER BY n.seq`
 
@@ -162,10 +164,13 @@ func scanItem(scan func(...any) error) (item admin.Item, err error) {
 	var id []byte
 	var topic, key, typ, state sql.NullString
 	var created, notBefore, expires, due, changed sql.NullInt64
-	err = scan(&item.Seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &item.Attempts, &item.Error, &due, &changed, &item.Holds, &item.Replay, &item.Class)
+	var facts errortext.Row
+	err = scan(&item.Seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &item.Attempts, &facts.Error, &due, &changed, &item.Holds, &item.Replay, &item.Class,
+		&facts.Reason, &facts.For)
 	if err != nil {
 		return item, err
 	}
+	item.Error, item.Wait = facts.Text(), facts.Wait()
 	if id != nil { // nil: the message table has lost a blocked message
 		if item.ID, err = uuid.FromBytes(id); err != nil {
 			return item, err

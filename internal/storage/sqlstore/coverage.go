@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 )
 
@@ -33,7 +34,7 @@ const (
 	scheduledTopicsSQL = `SELECT coalesce(topic, ''), count(*)
 	FROM (SELECT topic FROM postrider_parked {index by_state} WHERE route = ? AND state = 'scheduled' AND shard = ? ORDER BY seq LIMIT ?) AS p GROUP BY topic`
 
-	parkedFactsSQL = `SELECT seq, coalesce(topic, ''), state, state = 'failed' AND error = '` + coverage.DroppedError + `', replay <> 0,
+	parkedFactsSQL = `SELECT seq, coalesce(topic, ''), state, state = 'failed' AND ` + errortext.ReasonSQL + ` = 'topic_dropped', replay <> 0,
 	CASE WHEN state IN ('failed', 'scheduled') THEN (SELECT l.seq FROM {log} AS l WHERE l.seq = p.seq) IS NULL ELSE 0 END FROM postrider_parked AS p `
 	parkedInRangeSQL = parkedFactsSQL + `{index PRIMARY} WHERE route = ?1 AND shard = ?2 AND seq BETWEEN ?3 AND ?4`
 	firstFailedSQL   = parkedFactsSQL + `{index by_state} WHERE route = ?1 AND shard = ?2 AND state = 'failed' ORDER BY seq LIMIT ?3`

@@ -58,6 +58,8 @@ var macros = map[string]struct{ sqlite, mysql string }{
 	// MariaDB sorts all followers to update the first ones.
 	"blocked": {`state = 'blocked'`, `state = _binary'blocked' AND closes = 1`},
 	"closing": {`closes AND state <> 'blocked'`, `closes = 1 AND state IN ('pending', 'retrying', 'failed', 'discarded')`},
+	// The index for "closing". Left to itself, SQLite may read all parked rows of the shard.
+	"by_closing": {`INDEXED BY postrider_parked_closing`, `FORCE INDEX (by_key)`},
 }
 
 var (

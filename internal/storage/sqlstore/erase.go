@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/text/topics"
@@ -35,7 +36,7 @@ const (
 	// In the following statements, ?1 is the shard and ?2 has the numbers.
 	erasedIDsSQL = `SELECT seq, id FROM {log} {index PRIMARY} WHERE seq {in ?2}`
 	// erasedParkedSQL returns the rows of the route ?3.
-	erasedParkedSQL = `SELECT seq, id IS NOT NULL, error = '` + stored.CallSucceeded + `' FROM postrider_parked {index PRIMARY}
+	erasedParkedSQL = `SELECT seq, id IS NOT NULL, ` + errortext.ReasonSQL + ` = 'succeeded' FROM postrider_parked {index PRIMARY}
 	WHERE route = ?3 AND shard = ?1 AND seq {in ?2}`
 	eraseLogSQL = `UPDATE {log} {index PRIMARY} SET payload = x'', headers = '{}', content_type = ?4, not_before = NULL, expires = ?5,
 	key = CASE WHEN ?3 THEN '' ELSE key END WHERE seq {in ?2}`
@@ -45,7 +46,10 @@ const (
 	key = CASE WHEN ?3 THEN '' ELSE key END, state = 'discarded', changed_at = {now},
 	closes = (closes AND NOT ?3 AND ` + inCallSQL + `),
 	due = CASE WHEN {sqlite}NOT ?3 AND {mysql}{end}` + keepsLeaseSQL + ` THEN due END,
-	error = CASE WHEN ` + inCallSQL + ` THEN error ELSE '' END
+	error = CASE WHEN ` + inCallSQL + ` THEN error ELSE '' END,
+	reason = CASE WHEN ` + inCallSQL + ` THEN reason ELSE '' END,
+	call_token = CASE WHEN ` + inCallSQL + ` THEN call_token END,
+	call_crashes = NULL, waits_for = NULL, give_up_error = NULL
 	WHERE route = ?6 AND shard = ?1 AND seq {in ?2}`
 	// eraseReceiptsSQL finds the rows by their slots ?3.
 	eraseReceiptsSQL = `DELETE {sqlite}{mysql}r {end}FROM postrider_receipt AS r {index PRIMARY} WHERE shard = ?1 AND slot {in ?3} AND seq {in ?2}`
@@ -286,7 +290,7 @@ func hideErased(ctx context.Context, tx *transaction, owner string, r *storage.R
 	r.Troubles = slices.Clone(r.Troubles)
 	for i, t := range r.Troubles {
 		if ago.Valid && r.At.Add(transit).Sub(t.LastAt).Microseconds() > ago.Int64 {
-			r.Troubles[i].Error = "(hidden by an erasure)"
+			r.Troubles[i].Error = stored.ErasedError
 		}
 	}
 	return nil

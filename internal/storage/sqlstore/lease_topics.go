@@ -8,14 +8,16 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
 const (
-	recallWaitingSQL = `UPDATE postrider_parked {index by_state} SET due = ` + recalledDueSQL + `, changed_at = {now} WHERE route = ? AND shard = ? AND state = 'pending' AND error = ?`
-	outdatedSQL      = `SELECT outdated FROM postrider_cursor WHERE route = ? AND shard = ? AND token = ?`
+	recallWaitingSQL = `UPDATE postrider_parked {index by_state} SET due = ` + recalledDueSQL + `, changed_at = {now} WHERE route = ? AND shard = ? AND state = 'pending'
+	AND ` + errortext.ReasonSQL + ` = 'topic'`
+	outdatedSQL = `SELECT outdated FROM postrider_cursor WHERE route = ? AND shard = ? AND token = ?`
 )
 
 // chooseTopics sets the topics of the new lease. The caller saves the returned cursor.
@@ -40,7 +42,7 @@ func (l *lease) chooseTopics(ctx context.Context, tx *transaction, isNew bool) (
 		return nil, err
 	}
 	if l.claim.Topics = c.Topics; changed || len(c.Subscriptions()) > 1 {
-		_, err = tx.ExecContext(ctx, recallWaitingSQL, l.claim.Route, l.claim.Shard, coverage.WaitsError)
+		_, err = tx.ExecContext(ctx, recallWaitingSQL, l.claim.Route, l.claim.Shard)
 	}
 	return c, err
 }
@@ -66,14 +68,14 @@ const (
 	// parkedTopicSQL is the topic of a parked row, which need not have a copy of its message.
 	parkedTopicSQL = `coalesce(postrider_parked.topic, (SELECT l.topic FROM {log} AS l WHERE l.seq = postrider_parked.seq), '')`
 
-	waitsForTopicSQL   = ` WHERE route = ?1 AND shard = ?2 AND state = 'pending' AND error = '` + coverage.WaitsError + `' AND key <> '' AND replay = 0`
+	waitsForTopicSQL   = ` WHERE route = ?1 AND shard = ?2 AND state = 'pending' AND ` + errortext.ReasonSQL + ` = 'topic' AND key <> '' AND replay = 0`
 	overtakenTopicsSQL = `SELECT DISTINCT ` + parkedTopicSQL + ` FROM postrider_parked {index by_state}` + waitsForTopicSQL + ` AND closes = 0`
-	rejoinSQL          = `UPDATE postrider_parked {index by_state} SET state = 'blocked', closes = 1, due = NULL, error = '', changed_at = {now}` + waitsForTopicSQL
+	rejoinSQL          = `UPDATE postrider_parked {index by_state} SET state = 'blocked', closes = 1, due = NULL, ` + errortext.SetNoWaitSQL + `, changed_at = {now}` + waitsForTopicSQL
 	demoteAllSQL       = `UPDATE postrider_parked {index by_due} SET due = NULL WHERE route = ?1 AND shard = ?2 AND due = 0 AND state = 'blocked' AND closes = 1`
 
 	closesUntilDueSQL = ` WHERE route = ?1 AND shard = ?2 AND {closing} AND state IN ('pending', 'retrying')`
-	closingTopicsSQL  = `SELECT DISTINCT ` + parkedTopicSQL + ` FROM postrider_parked {index by_key}` + closesUntilDueSQL
-	recallTopicSQL    = `UPDATE postrider_parked {index by_key} SET due = 0, changed_at = {now}` + closesUntilDueSQL + ` AND ` + parkedTopicSQL + ` = ?3 AND NOT ` + inCallSQL
+	closingTopicsSQL  = `SELECT DISTINCT ` + parkedTopicSQL + ` FROM postrider_parked {by_closing}` + closesUntilDueSQL
+	recallTopicSQL    = `UPDATE postrider_parked {by_closing} SET due = 0, changed_at = {now}` + closesUntilDueSQL + ` AND ` + parkedTopicSQL + ` = ?3 AND NOT ` + inCallSQL
 )
 
 // parkedKeys implements coverage.Keys.

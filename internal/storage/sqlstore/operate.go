@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
@@ -39,7 +40,7 @@ var actions = map[admin.Action]struct{ find, change string }{
 		state = CASE WHEN ` + rescheduleSQL + ` THEN 'scheduled' WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END` + oneParkedSQL},
 	admin.Release: {parkedKeySQL + ` AND state = 'failed' AND closes AND due IS NULL`,
 		`UPDATE postrider_parked SET due = 0, changed_at = {now}` + oneParkedSQL},
-	admin.Discard: {parkedKeySQL + ` AND state <> 'discarded' AND error <> '` + stored.CallSucceeded + `'`,
+	admin.Discard: {parkedKeySQL + ` AND state <> 'discarded' AND ` + errortext.ReasonSQL + ` <> 'succeeded'`,
 		`UPDATE postrider_parked SET state = 'discarded', due = CASE WHEN ` + keepsLeaseSQL + ` THEN due WHEN closes THEN 0 END, changed_at = {now}` + oneParkedSQL},
 }
 
@@ -98,9 +99,9 @@ const (
 	nextReplaySQL = `INSERT INTO postrider_meta (name, value) VALUES ('replays', {sqlite}1{mysql}{now}{end})
 	{upsert name} value = {sqlite}value + 1{mysql}greatest(value + 1, {now}){end}`
 
-	parkCopySQL = `INSERT INTO postrider_parked (route, shard, seq, key, attempts, error, changed_at,
+	parkCopySQL = `INSERT INTO postrider_parked (route, shard, seq, key, attempts, error, reason, changed_at,
 		id, topic, type, payload, content_type, headers, not_before, created_at, state, due, replay, expires)
-	SELECT ?1, ?2, seq, key, 0, '', {now}, id, topic, type, payload, content_type, headers, not_before, created_at, `
+	SELECT ?1, ?2, seq, key, 0, '', '', {now}, id, topic, type, payload, content_type, headers, not_before, created_at, `
 	replaySQL = parkCopySQL + `'pending', ` + replayedDueSQL + `, (SELECT value FROM postrider_meta WHERE name = 'replays'), NULL FROM {log} WHERE seq = ?3`
 	// sendFirstSQL parks a message that was never sent. As a scheduled message, it joins its key's order.
 	sendFirstSQL = parkCopySQL + `'scheduled', {greatest}({now}, coalesce(not_before, 0)), 0, expires FROM {log} WHERE seq = ?3`

@@ -33,11 +33,10 @@ const (
 	// closedKeysSQL counts the messages that stand in the way of each key.
 	closedKeysSQL = `SELECT key, count(*) FROM (
 	SELECT key FROM postrider_parked {index by_key} WHERE route = ?1 AND shard = ?2 AND {blocked} AND key <> ''
-	UNION ALL SELECT key FROM postrider_parked {index by_key} WHERE route = ?1 AND shard = ?2 AND {closing}) AS k GROUP BY key`
-	// openFailedKeysSQL opens the keys that failed messages keep closed. It is for a claim without
-	// Hold. The + keeps SQLite from looking at all failed messages.
-	openFailedKeysSQL = `UPDATE postrider_parked {index by_key} SET closes = 0, due = NULL
-	WHERE route = ?1 AND shard = ?2 AND {closing} AND +state = 'failed'`
+	UNION ALL SELECT key FROM postrider_parked {by_closing} WHERE route = ?1 AND shard = ?2 AND {closing}) AS k GROUP BY key`
+	// openFailedKeysSQL opens the keys that failed messages keep closed. It is for a claim without Hold.
+	openFailedKeysSQL = `UPDATE postrider_parked {by_closing} SET closes = 0, due = NULL
+	WHERE route = ?1 AND shard = ?2 AND {closing} AND state = 'failed'`
 )
 
 // orderKeys promotes the followers of the open keys, and takes the due time from those of the closed

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/dueorder"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
@@ -181,19 +183,18 @@ func (l *lease) dueArrivals(ctx context.Context, band inflight.Band, max int) ([
 	return arrivals, nil
 }
 
-const listParkedSQL = `SELECT seq, arrival, key, closes, substr(error, 1, 400) FROM postrider_parked {index by_state}
+const listParkedSQL = `SELECT seq, arrival, key, closes, ` + errortext.RowSQL + ` FROM postrider_parked {index by_state}
 	WHERE route = ? AND state = ? AND shard = ? AND seq > ? ORDER BY seq LIMIT ?`
 
 // HadParked implements storage.Lease. The lease does not know.
 func (l *lease) HadParked() bool { return true }
 
 // ListParked implements storage.Lease.
-func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
-	var list []contract.ParkedRow
+func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]storage.ParkedRow, error) {
+	var list []storage.ParkedRow
 	args := []any{l.claim.Route, state, l.claim.Shard, after, limit}
 	err := sqltx.EachRow(ctx, l.reads, listParkedSQL, args, func(scan func(...any) error) error {
-		var row contract.ParkedRow
-		err := scan(&row.Seq, &row.Arrival, &row.Key, &row.Closes, &row.Error)
+		row, err := storage.ScanParkedRow(scan)
 		list = append(list, row)
 		return err
 	})
@@ -203,20 +204,12 @@ func (l *lease) ListParked(ctx context.Context, state string, after int64, limit
 	return list, nil
 }
 
-const discardedSQL = `SELECT seq, error FROM postrider_parked
+const discardedSQL = `SELECT seq FROM postrider_parked
 	WHERE route = ?1 AND shard = ?2 AND seq {in ?3} AND +state = 'discarded'`
 
-// Discarded returns those of the messages that are discarded, each with its last error. A relay
-// asks for parked messages that it has in flight.
-func (l *lease) Discarded(ctx context.Context, seqs []int64) (map[int64]string, error) {
-	found := map[int64]string{}
-	err := sqltx.EachRow(ctx, l.reads, discardedSQL, []any{l.claim.Route, l.claim.Shard, numbers(seqs)}, func(scan func(...any) error) error {
-		var seq int64
-		var text string
-		err := scan(&seq, &text)
-		found[seq] = text
-		return err
-	})
+// Discarded returns those of the messages that are discarded. A relay asks for parked messages that it has in flight.
+func (l *lease) Discarded(ctx context.Context, seqs []int64) ([]int64, error) {
+	found, err := collect(ctx, l.reads, scanValue[int64], discardedSQL, l.claim.Route, l.claim.Shard, numbers(seqs))
 	if err != nil {
 		return nil, l.store.dialect.errorf("find discarded messages of shard %d of route %q: %w", l.claim.Shard, l.claim.Route, err)
 	}

@@ -3,6 +3,8 @@ package sqlstore
 import (
 	"strconv"
 	"strings"
+
+	"github.com/postrider/postrider/internal/storage/errortext"
 )
 
 // queries are the statements that read or write the message table of one shard.
@@ -27,17 +29,18 @@ const (
 	coalesce(p.payload, l.payload), coalesce(p.content_type, l.content_type), coalesce(p.headers, l.headers),
 	coalesce(p.not_before, l.not_before), coalesce(p.expires, l.expires), {least}(coalesce(p.created_at, l.created_at), {now}), {now},
 	p.attempts, p.id IS NULL AND l.seq IS NULL, p.state, p.closes, p.replay, coalesce({greatest}(p.due, p.changed_at), {now}), p.arrival,
-	` + callTextSQL + `
+	` + errortext.RowSQL + `
 	FROM {numbers ?1} AS j {then} postrider_parked AS p {index by_arrival} ON p.arrival = j.value
 	LEFT JOIN {log} AS l {index PRIMARY} ON p.id IS NULL AND l.seq = p.seq
 	ORDER BY j.key`
 
-	// parkFromLogSQL parks a message from the message table. The row gets a copy of it. ?1 route,
-	// ?2 shard, ?3 number, ?4 state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes, ?9 class.
+	// parkFromLogSQL parks a message from the message table. The row gets a copy of it. The parameters
+	// are those of parkAgainSQL.
 	parkFromLogSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at,
-		id, topic, type, payload, content_type, headers, not_before, expires, created_at, error_class, history)
+		id, topic, type, payload, content_type, headers, not_before, expires, created_at, error_class, history, ` + factColumns + `)
 	SELECT ?1, ?2, seq, key, ?4, ?8, CASE WHEN ?4 IN ('retrying', 'pending') THEN {now} + ?5 WHEN ?4 = 'scheduled' THEN coalesce(not_before, 0) END, ?6, ?7, {now},
-		id, topic, type, payload, content_type, headers, not_before, expires, created_at, ?9, CASE ?9 WHEN '' THEN '[]' ELSE json_array(` + attemptSQL + `) END
+		id, topic, type, payload, content_type, headers, not_before, expires, created_at, ?9, CASE ?9 WHEN '' THEN '[]' ELSE json_array(` + attemptSQL + `) END,
+		` + factValues + `
 	FROM {log} WHERE seq = ?3`
 
 	// whereIsSQL returns inParked, inLog or 0. ?1 route, ?2 shard, ?3 number.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/sweep"
 	"github.com/postrider/postrider/outbox"
@@ -17,12 +18,13 @@ const (
 	routeWithoutCursorSQL = `SELECT count(*) > 0 FROM postrider_member AS m, {texts m.routes} AS r
 	WHERE m.expires > {now} AND NOT EXISTS (SELECT 1 FROM postrider_cursor AS c WHERE c.route = r.value AND c.shard = ?)`
 	// parkedNeedsSQL lists messages whose parked rows have not ended, or are not old. They must survive the
-	// removal of their route, and be verifiable after they are sent. ?5 is the retention, and ?6 that of
-	// failed messages, which ?7 keeps for ever. So does the error ?4.
+	// removal of their route, and be verifiable after they are sent. ?4 is the retention, and ?5 that of
+	// failed messages, which ?6 keeps for ever. So does a dropped topic.
 	parkedNeedsSQL = `SELECT p.seq FROM postrider_cursor AS c {sqlite}CROSS JOIN postrider_parked AS p ON p.seq > ?2 AND p.seq <= ?3
 	{mysql}STRAIGHT_JOIN {log} AS l ON l.seq > ?2 AND l.seq <= ?3 STRAIGHT_JOIN postrider_parked AS p {index PRIMARY} ON p.seq = l.seq{end}
-	WHERE c.shard = ?1 AND p.route = c.route AND p.shard = ?1 AND CASE WHEN p.state = 'failed' THEN p.closes OR p.error = ?4 OR ?7 OR p.changed_at > {now} - ?6
-		WHEN p.state IN ('expired', 'discarded') THEN p.changed_at > {now} - ?5 ELSE 1 END`
+	WHERE c.shard = ?1 AND p.route = c.route AND p.shard = ?1 AND CASE WHEN p.state = 'failed' THEN p.closes OR ?6 OR p.changed_at > {now} - ?5
+			OR ` + errortext.ReasonSQL + ` = 'topic_dropped'
+		WHEN p.state IN ('expired', 'discarded') THEN p.changed_at > {now} - ?4 ELSE 1 END`
 
 	cleanPageSQL = `SELECT seq, topic, created_at <= {now} - ?4, coalesce(not_before > {now} - ?4 AND not_before <= {now}, 0), coalesce(expires <= {now} - ?4, 0)
 	FROM {log} WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
@@ -134,7 +136,7 @@ func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, kee
 		err := scan(&r[0])
 		r[1] = r[0]
 		return err
-	}, logSQL(parkedNeedsSQL, shard), shard, in.After, p.lookedUpTo, coverage.DroppedError, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
+	}, logSQL(parkedNeedsSQL, shard), shard, in.After, p.lookedUpTo, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
 	needed := s.Open().Union(parked)
 	if tx, deletes := q.(*transaction); err == nil && keep.Sent >= coverage.MinRetention && deletes && tx.mysql { // SQLite has one writer
 		s, err = coverage.ReadShard(ctx, tx.coverage(), shard)
@@ -181,7 +183,7 @@ const parkedLinesSQL = `SELECT route, shard FROM postrider_cursor AS c
 // The queries have the same parameters: ?1 route, ?2 state, ?3 shard, ?4 after which number, ?5
 // how many to look at, ?6 for how long messages are kept, in microseconds.
 const (
-	parkedPageSQL = `SELECT seq, closes = 0 AND due IS NULL AND changed_at <= {now} - ?6 AND NOT (state = 'failed' AND error = '` + coverage.DroppedError + `')
+	parkedPageSQL = `SELECT seq, closes = 0 AND due IS NULL AND changed_at <= {now} - ?6 AND NOT (state = 'failed' AND ` + errortext.ReasonSQL + ` = 'topic_dropped')
 		AND NOT EXISTS (SELECT 1 FROM {log} AS l WHERE l.seq = p.seq) AS free
 	FROM postrider_parked AS p {index by_state} WHERE route = ?1 AND state = ?2 AND shard = ?3 AND seq > ?4 ORDER BY seq LIMIT ?5`
 	countOldParkedSQL = `SELECT count(*), coalesce(max(seq), 0), coalesce(sum(free), 0) FROM (` + parkedPageSQL + `) AS page`

@@ -10,8 +10,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/headers"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -68,17 +69,21 @@ func scanRow(rows *sql.Rows, parked bool, now *int64) (row, error) {
 		gone, closes                 bool
 		state                        outbox.State
 		dueSince                     int64
+		facts                        errortext.Row
 	)
 	columns := []any{&d.Seq, &id, &topic, &m.Key, &kind, &m.Payload, &content, &header, &notBefore, &expires, &created, now}
 	if parked {
-		columns = append(columns, &d.Attempts, &gone, &state, &closes, &m.Replay, &dueSince, &d.Arrival, &d.Error)
+		columns = append(columns, &d.Attempts, &gone, &state, &closes, &m.Replay, &dueSince, &d.Arrival)
+		columns = append(columns, facts.Targets()...)
 	}
 	if err := rows.Scan(columns...); err != nil {
 		return row{}, err
 	}
 	m.Topic, m.Type, m.ContentType = topic.String, kind.String, content.String
 	m.NotBefore, m.Expires, m.CreatedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(created)
-	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
+	if parked {
+		d.SetParked(state, &facts)
+	}
 	switch {
 	case closes:
 		d.Place = storage.PlaceKept
@@ -86,7 +91,7 @@ func scanRow(rows *sql.Rows, parked bool, now *int64) (row, error) {
 		d.Place = storage.PlaceNone
 	}
 	switch {
-	case d.Error == stored.CallSucceeded:
+	case d.Wait.Reason == waits.Succeeded:
 		d.State = outbox.StateSent
 	case state == outbox.StateDiscarded || state == outbox.StateFailed:
 		d.State, d.Released = state, state == outbox.StateFailed

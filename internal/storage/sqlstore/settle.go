@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -25,17 +25,17 @@ const (
 	// earlier position.
 	settleCursorSQL = `UPDATE postrider_cursor SET pos = ?, covered_to = ?, unsettled = ?, expires = {now} + ?, deaths = CASE WHEN ? THEN 0 ELSE deaths END
 	WHERE route = ? AND shard = ? AND token = ?{sqlite}{mysql} AND pos >= ?{end}`
-	// parkBlockedSQL parks a message from the message table as blocked. The row has only the number
-	// of the message.
-	parkBlockedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at)
-	VALUES (?1, ?2, ?3, ?4, 'blocked', ?7, CASE WHEN NOT ?7 THEN 0 END, ?5, ?6, {now})`
-	// parkPendingSQL does the same for a pending message. It has the first eight parameters of parkAgainSQL.
-	parkPendingSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at)
-	VALUES (?1, ?2, ?3, ?9, ?4, ?8, {now} + ?5, ?6, ?7, {now})`
+	// factColumns follow error in each statement that writes it. factValues are their parameters; see outcomeArguments.
+	factColumns = `reason, waits_for, call_token, call_crashes, give_up_error, begun`
+	factValues  = `?10, ?11, ?12, ?13, ?14, ?15`
+	// parkNumberSQL parks a message from the message table as blocked or pending. The row has only the number of the
+	// message. The parameters are those of parkAgainSQL, and the key.
+	parkNumberSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, changed_at, error, ` + factColumns + `)
+	VALUES (?1, ?2, ?3, ?16, ?4, ?8, CASE WHEN ?4 = 'pending' THEN {now} + ?5 WHEN NOT ?8 THEN 0 END, ?6, {now}, ?7, ` + factValues + `)`
 	// parkDeletedSQL is for a message that somebody has deleted from the message table while it was
 	// in flight. The message fails, and its row has what the relay knows of it.
-	parkDeletedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at, id, topic, type, created_at)
-	VALUES (?1, ?2, ?3, ?4, 'failed', ?7, CASE WHEN ?7 THEN 0 END, ?5, ?6, {now}, ?8, ?9, ?10, {now})`
+	parkDeletedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at, id, topic, type, created_at, reason)
+	VALUES (?1, ?2, ?3, ?4, 'failed', ?7, CASE WHEN ?7 THEN 0 END, ?5, ?6, {now}, ?8, ?9, ?10, {now}, '')`
 	unparkSQL = `DELETE FROM postrider_parked WHERE route = ? AND shard = ? AND seq = ?`
 	// attemptSQL is an attempt in a message's history. It has the parameters of parkAgainSQL.
 	attemptSQL = `json_object('number', ?6, 'at', {sqlite}strftime('%Y-%m-%dT%H:%M:%fZ'){mysql}date_format(utc_timestamp(6), '%Y-%m-%dT%H:%i:%s.%fZ'){end},
@@ -44,21 +44,29 @@ const (
 	arriveAgainSQL = `{sqlite}UPDATE postrider_parked SET arrival = (SELECT max(arrival) + 1 FROM postrider_parked)
 	{mysql}REPLACE INTO postrider_parked (` + parkedColumns + `) SELECT ` + parkedColumns + ` FROM postrider_parked{end}` + oneParkedSQL + ` AND state = 'scheduled'`
 	parkedColumns = `route, shard, seq, key, state, closes, due, replay, attempts, error, error_class, history, changed_at,
-		id, topic, type, payload, content_type, headers, not_before, expires, created_at`
+		id, topic, type, payload, content_type, headers, not_before, expires, created_at, ` + factColumns
+	// keepsErrorSQL is true if the row keeps its error and its facts in spite of an outcome; see storage.Outcome.
+	keepsErrorSQL = `(?4 = 'blocked' AND ?7 = '' OR state = 'discarded' AND ?9 = '' AND ?10 NOT IN ` + waits.LeftCallSQL + `)`
 	// parkAgainSQL changes a parked row. If an operator discarded a message while it was in flight, it
 	// stays discarded. It becomes due once more if the lease counts it. ?1 route, ?2 shard, ?3 number, ?4
-	// state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes, ?9 class. The history keeps 20 attempts.
+	// state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes, ?9 class, and then factValues. The history keeps 20 attempts.
 	// A running call also gets its lease on a discarded message, whose key may have been erased; see keepsLeaseSQL.
 	parkAgainSQL = `UPDATE postrider_parked SET
 		state = CASE state WHEN 'discarded' THEN state ELSE ?4 END,
 		closes = (?8 AND key <> ''),
 		due = CASE {sqlite}WHEN state = 'discarded' AND NOT (?8 AND key <> '') THEN NULL{mysql}{end}
-			WHEN state = 'discarded' AND NOT (?4 = 'pending' AND ?7` + isLeftCallSQL + `) THEN CASE WHEN ?8 THEN 0 END
+			WHEN state = 'discarded' AND NOT (?4 = 'pending' AND ?10 IN ` + waits.LeftCallSQL + `) THEN CASE WHEN ?8 THEN 0 END
 			WHEN ?4 IN ('retrying', 'pending') THEN {now} + ?5
 			WHEN ?4 = 'scheduled' THEN coalesce(not_before, 0)
 			WHEN ?4 = 'blocked' AND NOT ?8 THEN 0 END,
-		attempts = ?6, error = CASE WHEN ?4 = 'blocked' AND ?7 = '' THEN error ELSE ?7 END, changed_at = {now},
-		error_class = CASE ?4 WHEN 'blocked' THEN error_class ELSE ?9 END,
+		attempts = ?6, changed_at = {now}, begun = (begun OR ?15),
+		error = CASE WHEN ` + keepsErrorSQL + ` THEN error ELSE ?7 END,
+		reason = CASE WHEN ` + keepsErrorSQL + ` THEN reason ELSE ?10 END,
+		waits_for = CASE WHEN ` + keepsErrorSQL + ` THEN waits_for ELSE ?11 END,
+		call_token = CASE WHEN ` + keepsErrorSQL + ` THEN call_token ELSE ?12 END,
+		call_crashes = CASE WHEN ` + keepsErrorSQL + ` THEN call_crashes ELSE ?13 END,
+		give_up_error = CASE WHEN ` + keepsErrorSQL + ` THEN give_up_error ELSE ?14 END,
+		error_class = CASE WHEN ` + keepsErrorSQL + ` OR ?4 = 'blocked' THEN error_class ELSE ?9 END,
 		history = CASE ?9 WHEN '' THEN history ELSE {sqlite}json_insert(json_remove(history, '$[#-20]'), '$[#]',
 			{mysql}json_array_append(json_remove({utf8 history}, if(json_length({utf8 history}) < 20, '$[20]', '$[0]')), '$',{end} ` + attemptSQL + `) END
 	WHERE route = ?1 AND shard = ?2 AND seq = ?3`
@@ -206,7 +214,7 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *storage.Outco
 		each.exec(ctx, query, append([]any{l.claim.Route, l.claim.Shard, d.Seq}, args...)...)
 	}
 	closes := o.Closes(l.claim.Hold)
-	outcome := []any{o.State, o.RetryAfter.Microseconds(), o.Attempts, strings.ToValidUTF8(o.Error, "\uFFFD"), closes, o.Class}
+	outcome := outcomeArguments(o, closes)
 	// A message that only waits for its turn needs no copy, because retention keeps it in the message table.
 	// But an operator's retry can clear an expiry only in a copy.
 	noCopy := o.State == outbox.StatePending && o.Class == "" && m.Expires.IsZero()
@@ -226,10 +234,8 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *storage.Outco
 		if !noCopy {
 			exec(l.queries.fillCopy)
 		}
-	case o.State == outbox.StateBlocked:
-		exec(parkBlockedSQL, m.Key, o.Attempts, o.Error, closes)
-	case where == inLog && noCopy:
-		exec(parkPendingSQL, append(outcome[:5], m.Key)...)
+	case o.State == outbox.StateBlocked, where == inLog && noCopy:
+		exec(parkNumberSQL, append(outcome, m.Key)...)
 	case where == inLog:
 		exec(l.queries.park, outcome...)
 		if m.ContentType == stored.ErasedContentType {
@@ -240,97 +246,23 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *storage.Outco
 	}
 }
 
-// A relay renews all its leases at the same moment. Those with nothing else to save share one transaction.
-// It skips each row that is locked or not as expected. That lease then settles alone, and gets its own error.
-
-// gatherRenewals is how long the first renewal waits for others.
-const gatherRenewals = 5 * time.Millisecond
-
-const (
-	// These make a table of ?1, which is a JSON array of renewals.
-	sqliteRenewals = `(SELECT value ->> 'r' AS route, value ->> 's' AS shard, value ->> 't' AS token,
-	value ->> 'p' AS pos, value ->> 'c' AS covered_to FROM json_each(?1)) AS j`
-	mysqlRenewals = `JSON_TABLE({utf8 ?1}, '$[*]' COLUMNS (route VARBINARY(255) PATH '$.r', shard INT PATH '$.s',
-	token BIGINT PATH '$.t', pos BIGINT PATH '$.p', covered_to BIGINT PATH '$.c')) AS j`
-
-	renewalColumns = `route, shard, token, pos, covered_to`
-	lockRenewedSQL = `SELECT ` + renewalColumns + ` FROM {sqlite}` + sqliteRenewals + `{mysql}` + mysqlRenewals + `{end}
-	{then} postrider_cursor AS c {index PRIMARY} USING (` + renewalColumns + `)
-	WHERE deaths = 0{sqlite}{mysql} FOR UPDATE /*!80028 OF c */ SKIP LOCKED{end}`
-	renewSQL = `UPDATE {sqlite}postrider_cursor SET expires = {now} + ?2 WHERE (route, shard) IN (SELECT route, shard FROM ` + sqliteRenewals + `)
-	{mysql}` + mysqlRenewals + ` STRAIGHT_JOIN postrider_cursor AS c {index PRIMARY} USING (route, shard) SET c.expires = {now} + ?2{end}`
-)
-
-// renewal is what a lease expects in its cursor's row. The names are short, because MariaDB's binlog has each statement.
-type renewal struct {
-	Route     string `json:"r"`
-	Shard     int    `json:"s"`
-	Token     int64  `json:"t"`
-	Pos       int64  `json:"p"`
-	CoveredTo int64  `json:"c"`
-}
-
-// renewalKind is what the leases of a renewalGroup have in common.
-type renewalKind struct {
-	origin int64
-	ttl    time.Duration
-}
-
-// renewalGroup is the renewals of one transaction.
-type renewalGroup struct {
-	wanted  []renewal
-	granted []renewal // set when done is closed
-	done    chan struct{}
-}
-
-// renewTogether extends the lease together with others, if its position is saved already. It reports whether it did.
-func (l *lease) renewTogether(ctx context.Context) bool {
-	pos, unsettled := l.positionAfter(nil)
-	if pos != l.lastState.pos || encodeNumbers(unsettled) != l.lastState.unsettled {
-		return false
+// outcomeArguments returns those of parkAgainSQL, from ?4 on.
+func outcomeArguments(o *storage.Outcome, closes bool) []any {
+	row := o.Row()
+	valid := func(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+	var giveUp any
+	if row.GiveUp != nil {
+		giveUp = valid(*row.GiveUp)
 	}
-	own := renewal{l.claim.Route, l.claim.Shard, l.token, pos, coverage.SettledTo(pos, unsettled)}
-	s, kind := l.store, renewalKind{l.origin, l.claim.TTL}
-	s.mu.Lock()
-	group, joined := s.renewals[kind]
-	if !joined {
-		group = &renewalGroup{done: make(chan struct{})}
-		s.renewals[kind] = group
-	}
-	group.wanted = append(group.wanted, own)
-	s.mu.Unlock()
-
-	if !joined {
-		backoff.Pause(ctx, gatherRenewals)
-		s.mu.Lock()
-		delete(s.renewals, kind)
-		s.mu.Unlock()
-		group.granted = s.renew(ctx, kind, group.wanted)
-		close(group.done)
-	}
-	select {
-	case <-group.done:
-		return slices.Contains(group.granted, own)
-	case <-ctx.Done():
-		return false
+	return []any{
+		o.State, o.RetryAfter.Microseconds(), o.Attempts, valid(row.Error), closes, o.Class,
+		string(row.Reason), nullIfZero(valid(row.For)), nullIfZero(row.Token), nullIfZero(row.Crashes), giveUp, row.Begun,
 	}
 }
 
-// renew returns the renewals that it has committed. If it hangs, it leaves the leases time to settle alone.
-func (s *Store) renew(ctx context.Context, kind renewalKind, wanted []renewal) (granted []renewal) {
-	ctx, cancel := context.WithTimeout(ctx, kind.ttl/4)
-	defer cancel()
-	err := s.write(ctx, kind.origin, false, func(ctx context.Context, tx *transaction) (err error) {
-		granted, err = collect(ctx, tx, func(scan func(...any) error, r *renewal) error {
-			return scan(&r.Route, &r.Shard, &r.Token, &r.Pos, &r.CoveredTo)
-		}, lockRenewedSQL, jsonList(wanted))
-		if err == nil && len(granted) > 0 {
-			_, err = tx.ExecContext(ctx, renewSQL, jsonList(granted), leaseMicros(kind.ttl))
-		}
-		return err
-	})
-	if err != nil {
+func nullIfZero[T comparable](value T) any {
+	if value == *new(T) {
 		return nil
 	}
-	return granted
+	return value
 }

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
 // The counts themselves come from the index of states, up to admin.StatusOptions.CountUpTo for each state and
-// shard. No column records the details, such as whether a message is snoozed or was queued by an operator. So
-// each store infers them from a sample of rows, with the conditions in its admin_figures.go.
+// shard. No index has the details, such as whether a message is snoozed or was queued by an operator. So
+// each store takes them from a sample of rows, with the conditions in its admin_figures.go.
 
 const (
 	// Sample is how many parked messages of one state and shard are read for the details.
@@ -20,13 +21,6 @@ const (
 	Glance = 100
 	// Recently is the period of StateCount.Recent.
 	Recently = time.Hour
-
-	// SnoozeMarker is part of the error of a snoozed message. See outbox.Snooze.
-	SnoozeMarker = stored.Snoozed
-	// WaitMarker begins the error of a pending message that waits for its turn or for the end of an outage.
-	WaitMarker = stored.Waits
-	// CallMarker begins the error of a message whose call has outlived the lease on its shard.
-	CallMarker = stored.LeftCall
 )
 
 // Of returns the route's count of a state, or nil if no message has the state.
@@ -77,7 +71,8 @@ func (s Expired) AddTo(c *admin.StateCount) {
 // LastError is the last error among the messages of one state and shard.
 type LastError struct {
 	State   outbox.State
-	Text    string
+	Text    string // as it is stored
+	Reason  waits.Reason
 	At      time.Time
 	Snoozed bool
 }
@@ -101,10 +96,11 @@ func SetLastErrors(r *admin.RouteStatus, all []LastError) {
 			byState[e.State] = e
 		}
 	}
-	r.LastError, r.LastErrorAt = ofRoute.Text, ofRoute.At
+	r.LastError, r.LastErrorAt, r.LastReason = errortext.Unescape(ofRoute.Text), ofRoute.At, ofRoute.Reason
 	for i := range r.Parked {
 		c := &r.Parked[i]
-		c.LastError, c.LastErrorAt = byState[c.State].Text, byState[c.State].At
+		last := byState[c.State]
+		c.LastError, c.LastErrorAt, c.LastReason = errortext.Unescape(last.Text), last.At, last.Reason
 	}
 }
 

@@ -1,6 +1,6 @@
 // Package stored defines values that are in users' databases, and that several packages write or read:
-// the shard of a key, the name of a lease's owner, the marks of an erased message, error texts that
-// have a meaning, and the key and lifetime of an inbox record.
+// the shard of a key, the name of a lease's owner, the marks of an erased message,
+// and the key and lifetime of an inbox record.
 //
 // Older releases have stored them, so their forms must not change.
 package stored

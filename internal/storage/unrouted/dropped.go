@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/routenames"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -87,7 +88,7 @@ func SetFates(ctx context.Context, r coverage.Reader, s admin.Scan, items []admi
 func mayBeDropped(m *admin.Item, filtered bool) bool {
 	switch m.State {
 	case outbox.StateFailed:
-		return m.Error == coverage.DroppedError
+		return m.Wait.Reason == waits.TopicDropped
 	case outbox.StateScheduled, admin.Skipped, admin.NoRoute:
 		return filtered
 	}

@@ -3,7 +3,6 @@ package conformance
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -140,17 +139,16 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			lease := r.acquire()
 			got := r.expect(lease, "a", "b")
 			a, b := pending(got[0], time.Millisecond), pending(got[1], time.Hour)
-			a.Error = `it said "no"`
 			r.settle(lease, a, b)
 			r.expect(lease, "a")
-			finds := func(want map[int64]string) {
-				if found, err := lease.Discarded(r.ctx, []int64{got[0].Seq, got[1].Seq, 1 << 40}); err != nil || !maps.Equal(found, want) {
+			finds := func(want ...int64) {
+				if found, err := lease.Discarded(r.ctx, []int64{got[0].Seq, got[1].Seq, 1 << 40}); err != nil || !slices.Equal(found, want) {
 					r.tb.Fatalf("found %v, %v; want %v", found, err, want)
 				}
 			}
-			finds(nil)
+			finds()
 			r.acts(admin.Request{Action: admin.Discard, Filter: on(m.ID)}, "a")
-			finds(map[int64]string{got[0].Seq: a.Error})
+			finds(got[0].Seq)
 		}},
 		{name: "by filter it means the failed ones", run: func(r *storeRig[Tx]) {
 			r.enqueue(message("", "a"), message("", "b"), message("", "c"), message("", "d"))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -36,11 +37,11 @@ func (r *storeRig[Tx]) actOn(action admin.Action, states ...outbox.State) {
 }
 
 func waitingForTurn(d storage.Delivery) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Hour, Error: "waits for its turn in a large backlog"}
+	return storage.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Hour, Facts: because(waits.Turn)}
 }
 
 func snoozed(d storage.Delivery) storage.Outcome {
-	return storage.Outcome{Delivery: d, State: outbox.StateRetrying, RetryAfter: time.Hour, Error: "snoozed for 1h0m0s"}
+	return storage.Outcome{Delivery: d, State: outbox.StateRetrying, RetryAfter: time.Hour, Error: "snoozed for 1h0m0s", Facts: because(waits.Snoozed)}
 }
 
 func expiredUnsent(d storage.Delivery) storage.Outcome {
@@ -59,7 +60,7 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 			lease := r.acquire()
 			got := r.take(lease, 2)
 			outage := waitingForTurn(got[1])
-			outage.Error = "waits for destination orders: connection refused"
+			outage.Wait, outage.Error = waits.Wait{Reason: waits.Outage, For: "orders"}, "connection refused"
 			r.settle(lease, waitingForTurn(got[0]), outage)
 			if s := r.routeStatus("route"); s.Pending != 2 || s.LastError != "" {
 				r.tb.Errorf("status %+v", s)

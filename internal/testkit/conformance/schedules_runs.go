@@ -10,7 +10,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -60,7 +59,7 @@ func (f *scheduleFixture[Tx]) twoRuns() *callFixture[Tx] {
 func (f *scheduleFixture[Tx]) receiveTwo() *callFixture[Tx] {
 	lease := f.acquire(hold(true))
 	got := f.expect(lease, "m1", "m2")
-	return &callFixture[Tx]{storeRig: f.storeRig, lease: lease, first: lease, marker: stored.CallMarker("one", "1", 0), m1: got[0], m2: got[1]}
+	return &callFixture[Tx]{storeRig: f.storeRig, lease: lease, first: lease, m1: got[0], m2: got[1]}
 }
 
 // holdsKey checks whether m1, which has failed, blocks its key.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -170,7 +170,7 @@ func (r *storeRig[Tx]) listParked() {
 	first := r.acquireLimited()
 	got := r.take(first, 4)
 	head, keyless := pending(got[0], time.Hour), pending(got[2], time.Hour)
-	head.Error, keyless.Error = "waits for a destination", "waits for its turn"
+	head.Wait, keyless.Wait = waits.Wait{Reason: waits.Outage, For: "orders"}, inCall.Wait
 	r.settle(first, head, blocked(got[1])[0], keyless, retrying(got[3], time.Hour))
 	r.ok("close", first.Close(r.ctx))
 
@@ -178,7 +178,7 @@ func (r *storeRig[Tx]) listParked() {
 	if !lister.HadParked() {
 		r.tb.Fatal("the lease does not know that messages are parked")
 	}
-	want := func(state outbox.State, after int64, limit int, want ...contract.ParkedRow) {
+	want := func(state outbox.State, after int64, limit int, want ...storage.ParkedRow) {
 		r.tb.Helper()
 		rows, err := lister.ListParked(r.ctx, string(state), after, limit)
 		r.ok("list", err)
@@ -189,10 +189,10 @@ func (r *storeRig[Tx]) listParked() {
 			r.tb.Errorf("%s after %d: got %+v, want %+v", state, after, rows, want)
 		}
 	}
-	headRow := contract.ParkedRow{Seq: got[0].Seq, Arrival: 1, Key: "k", Closes: true, Error: head.Error}
-	keylessRow := contract.ParkedRow{Seq: got[2].Seq, Arrival: 1, Error: keyless.Error}
+	headRow := storage.ParkedRow{Seq: got[0].Seq, Arrival: 1, Key: "k", Closes: true, Wait: head.Wait}
+	keylessRow := storage.ParkedRow{Seq: got[2].Seq, Arrival: 1, Wait: keyless.Wait}
 	want(outbox.StatePending, 0, 10, headRow, keylessRow)
 	want(outbox.StatePending, 0, 1, headRow)
 	want(outbox.StatePending, headRow.Seq, 10, keylessRow)
-	want(outbox.StateBlocked, 0, 10, contract.ParkedRow{Seq: got[1].Seq, Arrival: 1, Key: "k", Closes: true})
+	want(outbox.StateBlocked, 0, 10, storage.ParkedRow{Seq: got[1].Seq, Arrival: 1, Key: "k", Closes: true})
 }

@@ -78,6 +78,7 @@ func Store[Tx any](t *testing.T, factory Factory[Tx]) {
 		{"reload", reloadTests[Tx]()},
 		{"deaths", deathTests[Tx]()},
 		{"calls", callTests[Tx]()},
+		{"facts", factTests[Tx]()},
 		{"model", modelTests[Tx]()},
 	} {
 		t.Run(group.name, func(t *testing.T) { runStoreTests(t, factory, group.tests) })

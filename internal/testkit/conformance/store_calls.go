@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/erasure"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -20,13 +20,14 @@ func callTests[Tx any]() []storeTest[Tx] {
 	}
 	add("the holder settles a success", (*callFixture[Tx]).testSuccess)
 	add("the holder settles a batch in order", (*callFixture[Tx]).testBatch)
-	add("a failed batch loses its marker", (*callFixture[Tx]).testFailedBatch)
+	add("a failed batch loses its token", (*callFixture[Tx]).testFailedBatch)
 	add("a retry keeps its attempt and its delay", (*callFixture[Tx]).testRetry)
 	add("a failure opens its key", (*callFixture[Tx]).testFailure)
 	add("a failure follows the holder's rule", (*callFixture[Tx]).testFailureWithHold)
 	add("a renewal moves the due time", (*callFixture[Tx]).testRenewal)
 	add("a due row takes only a success", (*callFixture[Tx]).testDueRow)
-	add("another marker changes nothing", (*callFixture[Tx]).testOtherMarker)
+	add("another token changes nothing", (*callFixture[Tx]).testOtherToken)
+	add("a call that is cut off keeps its give-up", (*callFixture[Tx]).testGiveUpInLeftCall)
 
 	add("a discard keeps the key closed", (*callFixture[Tx]).testDiscard)
 	add("a retry skips the discarded follower of a running batch", (*callFixture[Tx]).testRetryOfFollower)
@@ -51,12 +52,19 @@ func callTests[Tx any]() []storeTest[Tx] {
 	return tests
 }
 
+// callToken is that of the left calls in all tests, and inCall are their facts.
+const callToken = "A-1"
+
+var inCall = waits.Facts{Wait: waits.Wait{Reason: waits.Running, For: "one", Call: waits.Call{Token: callToken}}}
+
+// because returns facts that have only a reason.
+func because(reason waits.Reason) waits.Facts { return waits.Facts{Wait: waits.Wait{Reason: reason}} }
+
 // callFixture has a lease that has received m1 and m2, which have the same key. m1 is in a call.
 type callFixture[Tx any] struct {
 	*storeRig[Tx]
 	lease  storage.Lease
 	first  storage.Lease // it has left the calls behind
-	marker string
 	m1, m2 storage.Delivery
 }
 
@@ -64,11 +72,11 @@ func newCallFixture[Tx any](r *storeRig[Tx]) *callFixture[Tx] {
 	r.enqueue(messages("k", "m1", "m2")...)
 	lease := r.acquire()
 	got := r.expect(lease, "m1", "m2")
-	return &callFixture[Tx]{storeRig: r, lease: lease, first: lease, marker: stored.CallMarker("one", "1", 0), m1: got[0], m2: got[1]}
+	return &callFixture[Tx]{storeRig: r, lease: lease, first: lease, m1: got[0], m2: got[1]}
 }
 
 func (f *callFixture[Tx]) leased(length time.Duration) storage.Outcome {
-	return storage.Outcome{Delivery: f.m1, State: outbox.StatePending, RetryAfter: length, Error: f.marker}
+	return storage.Outcome{Delivery: f.m1, State: outbox.StatePending, RetryAfter: length, Facts: inCall}
 }
 
 // leave parks m1 with a lease of this length, blocks m2, and releases the shard.
@@ -83,7 +91,7 @@ func (f *callFixture[Tx]) holder(edit ...func(*storage.Claim)) storage.Lease {
 // renews checks which messages the call still holds.
 func (f *callFixture[Tx]) renews(want ...storage.Delivery) {
 	f.tb.Helper()
-	held, err := f.first.RenewCalls(f.ctx, f.marker, []int64{f.m1.Seq, f.m2.Seq})
+	held, err := f.first.RenewCalls(f.ctx, callToken, []int64{f.m1.Seq, f.m2.Seq})
 	f.ok("renew the calls", err)
 	slices.Sort(held)
 	if !slices.EqualFunc(held, want, func(seq int64, d storage.Delivery) bool { return seq == d.Seq }) {
@@ -93,7 +101,7 @@ func (f *callFixture[Tx]) renews(want ...storage.Delivery) {
 
 func (f *callFixture[Tx]) end(outcomes ...storage.Outcome) {
 	f.tb.Helper()
-	f.ok("end the calls", f.first.EndCalls(f.ctx, f.marker, outcomes))
+	f.ok("end the calls", f.first.EndCalls(f.ctx, callToken, outcomes))
 }
 
 // settles checks the holder's next delivery, and settles it with its state.
@@ -154,7 +162,7 @@ func (f *callFixture[Tx]) testSuccess() {
 }
 
 func (f *callFixture[Tx]) testBatch() {
-	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
+	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Facts: inCall})
 	f.renews(f.m1, f.m2)
 	f.end(sent(f.m1, f.m2)...)
 	holder := f.holder()
@@ -164,16 +172,16 @@ func (f *callFixture[Tx]) testBatch() {
 
 func (f *callFixture[Tx]) testFailedBatch() {
 	f.settle(f.lease, blocked(f.m2)...) // the follower is parked already
-	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
+	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Facts: inCall})
 	f.renews(f.m1, f.m2)
 	for _, d := range []storage.Delivery{f.m1, f.m2} {
-		f.end(storage.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Millisecond, Error: stored.CallUndecided})
+		f.end(storage.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Millisecond, Facts: because(waits.Undecided)})
 	}
 	holder := f.holder()
 	for _, name := range []string{"m1", "m2"} {
 		d := f.expect(holder, name)[0]
-		if d.Error != stored.CallUndecided {
-			f.tb.Errorf("%s has the error %q", name, d.Error)
+		if d.Wait.Reason != waits.Undecided {
+			f.tb.Errorf("%s has %+v", name, d.Wait)
 		}
 		f.settle(holder, sent(d)...)
 	}
@@ -226,8 +234,8 @@ func (f *callFixture[Tx]) testRenewal() {
 
 func (f *callFixture[Tx]) testDueRow() {
 	f.leave(time.Millisecond)
-	if d := f.expect(f.holder(), "m1")[0]; d.State != outbox.StatePending || d.Error != f.marker {
-		f.tb.Errorf("m1 came as %s with the error %q", d.State, d.Error)
+	if d := f.expect(f.holder(), "m1")[0]; d.State != outbox.StatePending || d.Wait != inCall.Wait {
+		f.tb.Errorf("m1 came as %s with %+v", d.State, d.Wait)
 	}
 	f.renews()
 	f.end(failed(f.m1))
@@ -236,15 +244,15 @@ func (f *callFixture[Tx]) testDueRow() {
 	f.settles(f.holder(), "m1", outbox.StateSent)
 }
 
-func (f *callFixture[Tx]) testOtherMarker() {
+func (f *callFixture[Tx]) testOtherToken() {
 	// The call has lost m1 to a later handover, and still has m2.
 	later := f.leased(time.Hour)
-	later.Error = stored.CallMarker("one", "2", 0)
-	f.handBack(later, storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
+	later.Wait.Call.Token = "A-2"
+	f.handBack(later, storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Facts: inCall})
 	f.renews(f.m2)
 	f.end(failed(f.m1), failed(f.m2))
 	f.end(sent(f.m1, f.m2)...)
-	if s := f.standing(outbox.StatePending); s.Error != later.Error {
+	if s := f.standing(outbox.StatePending); s.Wait != later.Wait {
 		f.tb.Errorf("m1 is %+v", s)
 	}
 }
@@ -254,7 +262,7 @@ func (f *callFixture[Tx]) keyWaitsForDiscardedCall() {
 	f.tb.Helper()
 	f.renews()
 	f.applies(admin.Retry, false)
-	f.end(storage.Outcome{Delivery: f.m1, State: outbox.StatePending, RetryAfter: time.Hour, Error: stored.CallCutOff})
+	f.end(storage.Outcome{Delivery: f.m1, State: outbox.StatePending, RetryAfter: time.Hour, Facts: because(waits.CutOff)})
 	holder := f.holder()
 	f.closedKeys(holder, map[string]int{"k": 2})
 	f.quiet(holder)
@@ -278,7 +286,7 @@ func (f *callFixture[Tx]) testDiscard() {
 }
 
 func (f *callFixture[Tx]) testRetryOfFollower() {
-	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
+	f.handBack(f.leased(time.Hour), storage.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Facts: inCall})
 	head := f.m1
 	f.m1 = f.m2 // for applies
 	f.applies(admin.Discard, true)

@@ -121,22 +121,22 @@ func (r *storeRig[Tx]) testParkedInTwoShards() {
 	r.quiet(holding)
 }
 
-// Both calls have the same marker, and fail. Each failure follows the rule of its own shard's holder.
+// Both calls have the same token, and fail. Each failure follows the rule of its own shard's holder.
 func (r *storeRig[Tx]) testCallsInTwoShards() {
-	both, marker := r.twins(), stored.CallMarker("one", "1", 0)
+	both := r.twins()
 	for _, s := range both {
-		leased := storage.Outcome{Delivery: s.head, State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}
+		leased := storage.Outcome{Delivery: s.head, State: outbox.StatePending, RetryAfter: time.Hour, Facts: inCall}
 		r.ok("hand back", s.lease.HandBack(r.ctx, []storage.Outcome{leased, blocked(s.follower)[0]}))
 		r.close(s.lease)
 	}
 	holding, releasing := r.acquire(shard(0), owner("two"), hold(true)), r.acquire(shard(1), owner("two"), hold(false))
 	for _, s := range slices.Backward(both[:]) {
-		held, err := s.lease.RenewCalls(r.ctx, marker, []int64{s.head.Seq})
+		held, err := s.lease.RenewCalls(r.ctx, callToken, []int64{s.head.Seq})
 		r.ok("renew the call", err)
 		if !slices.Equal(held, []int64{s.head.Seq}) {
 			r.tb.Fatalf("the call of %s holds the numbers %v", s.head.Message.Type, held)
 		}
-		r.ok("end the call", s.lease.EndCalls(r.ctx, marker, []storage.Outcome{failed(s.head)}))
+		r.ok("end the call", s.lease.EndCalls(r.ctx, callToken, []storage.Outcome{failed(s.head)}))
 	}
 	r.settle(releasing, as(outbox.StateFailed, r.expect(releasing, "head 1")...)...)
 	r.settle(releasing, sent(r.expect(releasing, "follower 1")...)...)

@@ -74,7 +74,7 @@ func (a *Admin) Tails(context.Context, int) (map[int]int64, error) {
 
 func (p *parked) standing() admin.Standing {
 	s := admin.Standing{
-		State: p.state, Attempts: p.attempts, Error: p.err, Class: p.class, ChangedAt: asStored(p.changedAt), Replay: p.message.Replay,
+		State: p.state, Attempts: p.attempts, Error: p.err.Text(), Wait: p.err.Wait(), Class: p.class, ChangedAt: asStored(p.changedAt), Replay: p.message.Replay,
 		Holds: p.state == outbox.StateFailed && p.blocksParked(),
 	}
 	switch {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
@@ -12,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/internal/storage/timerstatus"
 	"github.com/postrider/postrider/internal/storage/unrouted"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -178,7 +178,7 @@ func (p *parked) addDetails(sum *admin.StateCount, now time.Time) {
 	case p.queued():
 		sum.Queued++
 		setIfOlder(&sum.QueuedAt, changedAt)
-	case p.state == outbox.StateRetrying && p.snoozed:
+	case p.isSnoozed():
 		sum.Snoozed++
 	case p.state == outbox.StateScheduled && !p.due.After(now):
 		sum.Due++
@@ -198,13 +198,13 @@ func (c *cursor) lastErrors() (all []statecount.LastError) {
 	}
 	last := map[kind]*parked{}
 	for _, p := range c.parked {
-		k := kind{p.state, p.snoozed}
+		k := kind{p.state, p.isSnoozed()}
 		if p.hasError() && (last[k] == nil || p.seq > last[k].seq) {
 			last[k] = p
 		}
 	}
 	for _, p := range slices.SortedFunc(maps.Values(last), byArrival) {
-		all = append(all, statecount.LastError{State: p.state, Text: p.err, At: asStored(p.changedAt), Snoozed: p.snoozed})
+		all = append(all, statecount.LastError{State: p.state, Text: p.err.Error, Reason: p.err.Reason, At: asStored(p.changedAt), Snoozed: p.isSnoozed()})
 	}
 	return all
 }
@@ -213,9 +213,9 @@ func (c *cursor) lastErrors() (all []statecount.LastError) {
 func (p *parked) hasError() bool {
 	switch p.state {
 	case outbox.StatePending:
-		return p.err != "" && !strings.HasPrefix(p.err, statecount.WaitMarker) && !strings.HasPrefix(p.err, statecount.CallMarker)
+		return p.err.Error != "" && p.err.Reason != waits.Turn && p.err.Reason != waits.Outage && !p.err.Reason.IsLeftCall()
 	case outbox.StateRetrying, outbox.StateFailed:
-		return p.err != "" && !p.queued()
+		return p.err.Error != "" && !p.queued()
 	}
 	return false
 }

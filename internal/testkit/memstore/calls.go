@@ -6,21 +6,22 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/handback"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
 // isInCall reports whether a call holds a lease on the row.
-func (p *parked) isInCall() bool { return stored.IsLeftCall(p.err) && p.due.After(time.Now()) }
+func (p *parked) isInCall() bool { return p.err.Reason.IsLeftCall() && p.due.After(time.Now()) }
 
-// isInBatch reports whether a call holds a lease on the row, or on another row of its key with the same marker.
+// isInBatch reports whether a call holds a lease on the row, or on another row of its key with the same token.
 func (c *cursor) isInBatch(p *parked) bool {
-	if !stored.IsLeftCall(p.err) {
+	if !p.err.Reason.IsLeftCall() {
 		return false
 	}
 	for _, other := range c.parked {
-		if other.err == p.err && other.isInCall() && (other == p || (other.closesKey && other.message.Key == p.message.Key)) {
+		if other.err.Error == p.err.Error && other.isInCall() && (other == p || (other.closesKey && other.message.Key == p.message.Key)) {
 			return true
 		}
 	}
@@ -55,12 +56,12 @@ func (l *lease) HandBack(_ context.Context, outcomes []storage.Outcome) error {
 }
 
 // RenewCalls implements storage.Lease.
-func (l *lease) RenewCalls(_ context.Context, marker string, seqs []int64) (held []int64, err error) {
+func (l *lease) RenewCalls(_ context.Context, token string, seqs []int64) (held []int64, err error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	for _, seq := range seqs {
 		p := l.cursor.parked[seq]
-		if p == nil || p.err != marker {
+		if p == nil || p.err.Token != token {
 			continue
 		}
 		if p.isInCall() {
@@ -77,12 +78,12 @@ func (l *lease) RenewCalls(_ context.Context, marker string, seqs []int64) (held
 func (*lease) ServerChanged(context.Context) (bool, error) { return false, nil }
 
 // EndCalls implements storage.Lease.
-func (l *lease) EndCalls(_ context.Context, marker string, outcomes []storage.Outcome) error {
+func (l *lease) EndCalls(_ context.Context, token string, outcomes []storage.Outcome) error {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	for i := range outcomes {
 		o := &outcomes[i]
-		if p := l.cursor.parked[o.Delivery.Seq]; p != nil && p.err == marker {
+		if p := l.cursor.parked[o.Delivery.Seq]; p != nil && p.err.Token == token {
 			l.cursor.endCall(p, o)
 		}
 	}
@@ -93,20 +94,20 @@ func (l *lease) EndCalls(_ context.Context, marker string, outcomes []storage.Ou
 func (c *cursor) endCall(p *parked, o *storage.Outcome) {
 	switch {
 	case o.State == outbox.StateSent:
-		p.err = stored.CallSucceeded
+		p.setError(errortext.Write(waits.Facts{Wait: waits.Wait{Reason: waits.Succeeded}}, ""))
 		if p.state != outbox.StateBlocked {
 			c.setState(p, p.state, p.closesKey, atOnce)
 		}
 	case p.state == outbox.StateBlocked:
-		p.err = o.Error
+		p.setError(o.Row())
 	case !p.isInCall():
 	case p.state == outbox.StatePending:
 		c.setOutcome(p, o, p.closesKey, time.Now())
 		if o.State == outbox.StateFailed && p.closesKey && !o.Closes(c.hold) {
 			c.setState(p, p.state, true, atOnce) // tells the holder, as an operator's release does
 		}
-	case o.Error != stored.CallCutOff: // it is discarded
-		p.err = ""
+	case o.Wait.Reason != waits.CutOff: // it is discarded
+		p.setError(errortext.Row{})
 		c.setState(p, p.state, p.closesKey, atOnce)
 	}
 }

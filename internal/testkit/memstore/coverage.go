@@ -10,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
@@ -121,7 +122,7 @@ func (t coverageTables) eachParked(shard int, route string, each func(coverage.P
 	rows := cmp.Or(t.store.cursors[cursorKey{route, shard}], &cursor{}).parked
 	for _, seq := range slices.Sorted(maps.Keys(rows)) {
 		p := rows[seq]
-		dropped := p.state == outbox.StateFailed && p.err == coverage.DroppedError
+		dropped := p.state == outbox.StateFailed && p.err.Reason == waits.TopicDropped
 		if !each(coverage.Parked{Seq: seq, Topic: p.message.Topic, State: p.state, Dropped: dropped, Replay: p.message.Replay != 0}) {
 			return
 		}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/errortext"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -44,7 +46,7 @@ type parkedKeys struct{ cursor *cursor }
 func (p *parked) ordered() bool { return p.message.Key != "" && p.message.Replay == 0 }
 
 func (p *parked) waitsForTopic() bool {
-	return p.state == outbox.StatePending && p.err == coverage.WaitsError
+	return p.state == outbox.StatePending && p.err.Reason == waits.Topic
 }
 
 func (p *parked) closesUntilDue() bool {
@@ -70,7 +72,7 @@ func (k parkedKeys) Rejoin(context.Context) error {
 		switch {
 		case !p.ordered():
 		case p.waitsForTopic():
-			p.err = ""
+			p.setError(errortext.Write(waits.Facts{GiveUp: p.err.GiveUp}, ""))
 			k.cursor.setState(p, outbox.StateBlocked, true, time.Time{})
 		case p.state == outbox.StateBlocked:
 			k.cursor.setDue(p, time.Time{})

@@ -9,7 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -60,7 +60,7 @@ func (s *Store) operate(ctx context.Context, op admin.Operation) (changed []int6
 // action.
 func (c *cursor) applyAction(p *parked, op *admin.Operation) bool {
 	switch action := op.Action; {
-	case action == admin.Discard && p.err == stored.CallSucceeded, action == admin.Retry && c.isInBatch(p):
+	case action == admin.Discard && p.err.Reason == waits.Succeeded, action == admin.Retry && c.isInBatch(p):
 		return false
 	case action == admin.Discard && p.state != outbox.StateDiscarded:
 		due := time.Time{}

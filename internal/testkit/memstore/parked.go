@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/outbox"
 )
@@ -41,15 +42,24 @@ type parked struct {
 	closesKey bool      // the lease counts it among the messages that keep its key closed
 	due       time.Time // zero: it becomes due only after something else has changed
 	attempts  int
-	err       string
+	err       errortext.Row   // its error and its facts
 	class     string          // of err
 	history   []admin.Attempt // without their Route
 	retried   bool            // an operator has retried it, and it was not attempted since
-	snoozed   bool            // err comes from outbox.Snooze
 	inFlight  bool            // the present lease has handed it out
 	// changedAt is when the state or the due time changed last.
 	changedAt  time.Time
 	dueVersion int // a dueEntry with an older version is outdated
+}
+
+// setError replaces the error and the facts. A message that has begun stays so.
+func (p *parked) setError(row errortext.Row) {
+	row.Begun = row.Begun || p.err.Begun
+	p.err = row
+}
+
+func (p *parked) isSnoozed() bool {
+	return p.state == outbox.StateRetrying && p.err.Reason.IsSnooze(p.class)
 }
 
 // operatorSettled reports whether an operator has settled the message and the lease does not know
@@ -279,7 +289,7 @@ func (s *Store) Parked(route string) []Parked {
 			if p.dueAtOnce() {
 				due = atOnce
 			}
-			out = append(out, Parked{p.message, shard, p.seq, p.state, p.attempts, p.err, due, p.closesKey && !p.operatorSettled()})
+			out = append(out, Parked{p.message, shard, p.seq, p.state, p.attempts, p.err.Text(), due, p.closesKey && !p.operatorSettled()})
 		}
 	}
 	return out
@@ -318,28 +328,26 @@ func (c *cursor) recall(p *parked) {
 func (l *lease) HadParked() bool { return true }
 
 // ListParked implements storage.Lease.
-func (l *lease) ListParked(_ context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
+func (l *lease) ListParked(_ context.Context, state string, after int64, limit int) ([]storage.ParkedRow, error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
-	var list []contract.ParkedRow
+	var list []storage.ParkedRow
 	for seq, p := range l.cursor.parked {
 		if string(p.state) == state && seq > after {
-			list = append(list, contract.ParkedRow{Seq: seq, Arrival: p.arrival, Key: p.message.Key, Closes: p.closesKey, Error: p.err})
+			list = append(list, storage.ParkedRow{Seq: seq, Arrival: p.arrival, Key: p.message.Key, Closes: p.closesKey, Wait: p.err.Wait()})
 		}
 	}
-	slices.SortFunc(list, func(a, b contract.ParkedRow) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortFunc(list, func(a, b storage.ParkedRow) int { return cmp.Compare(a.Seq, b.Seq) })
 	return list[:min(len(list), limit)], nil
 }
 
-// Discarded returns those of the messages that are discarded, each with its last error. A relay
-// asks for parked messages that it has in flight.
-func (l *lease) Discarded(_ context.Context, seqs []int64) (map[int64]string, error) {
+// Discarded returns those of the messages that are discarded. A relay asks for parked messages that it has in flight.
+func (l *lease) Discarded(_ context.Context, seqs []int64) (found []int64, _ error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
-	found := map[int64]string{}
 	for _, seq := range seqs {
 		if p := l.cursor.parked[seq]; p != nil && p.state == outbox.StateDiscarded {
-			found[seq] = p.err
+			found = append(found, seq)
 		}
 	}
 	return found, nil

@@ -5,14 +5,13 @@ import (
 	"container/heap"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/dueorder"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -93,7 +92,7 @@ func (l *lease) collectParked(out []storage.Delivery, max int, now time.Time) (_
 
 func fromParked(p *parked, leaseTakenAt, now time.Time) storage.Delivery {
 	d := storage.Delivery{Message: p.message, Seq: p.seq, State: outbox.StatePending, Parked: true, Arrival: p.arrival, Attempts: p.attempts}
-	d.Retried = p.state == outbox.StateRetrying && p.attempts == 0
+	d.SetParked(p.state, &p.err)
 	d.Again = !p.due.After(leaseTakenAt) && p.changedAt.Before(leaseTakenAt)
 	switch {
 	case p.closesKey:
@@ -101,11 +100,8 @@ func fromParked(p *parked, leaseTakenAt, now time.Time) storage.Delivery {
 	case p.state != outbox.StateScheduled:
 		d.Place = storage.PlaceNone
 	}
-	if stored.IsLeftCall(p.err) || strings.HasPrefix(p.err, stored.GivingUp) {
-		d.Error = p.err
-	}
 	switch {
-	case d.Error == stored.CallSucceeded:
+	case d.Wait.Reason == waits.Succeeded:
 		d.State = outbox.StateSent
 	case p.operatorSettled():
 		d.State, d.Released = p.state, p.state == outbox.StateFailed

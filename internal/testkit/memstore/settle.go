@@ -3,13 +3,10 @@ package memstore
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/inflight"
-	"github.com/postrider/postrider/internal/storage/statecount"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -118,8 +115,8 @@ func (l *lease) applyOutcome(o *storage.Outcome, now time.Time) {
 		if closes {
 			due = atOnce // the lease does not know of it yet
 		}
-		if stored.IsLeftCall(o.Error) {
-			p.err = o.Error
+		if o.Wait.Reason.IsLeftCall() {
+			p.setError(o.Row())
 			if o.State == outbox.StatePending {
 				due = now.Add(o.RetryAfter)
 			}
@@ -134,12 +131,11 @@ func (l *lease) applyOutcome(o *storage.Outcome, now time.Time) {
 
 func (c *cursor) setOutcome(p *parked, o *storage.Outcome, closes bool, now time.Time) {
 	p.attempts = o.Attempts
-	if o.State != outbox.StateBlocked || o.Error != "" {
-		p.err = o.Error
+	if row := o.Row(); o.State != outbox.StateBlocked || row.Error != "" {
+		p.setError(row)
 	}
 	p.recordAttempt(o, now)
 	p.retried = p.retried && o.State == outbox.StatePending && o.Class == ""
-	p.snoozed = o.State == outbox.StateRetrying && o.Class == "" && strings.Contains(o.Error, statecount.SnoozeMarker)
 	switch o.State {
 	case outbox.StateRetrying, outbox.StatePending:
 		c.setState(p, o.State, closes, now.Add(o.RetryAfter))

@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
@@ -102,7 +101,7 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 			if !slices.Contains(stopped, why) && len(stopped) < statusLines {
 				stopped = append(stopped, why)
 			}
-		case k.Head != nil && strings.Contains(k.Head.Error, stored.NoFunction):
+		case k.Head != nil && k.Head.Wait.Reason == waits.NoFunction:
 			noFunction = true
 		case failedAnAttempt(k.Head):
 			rejected = cmp.Or(rejected, k)
@@ -147,7 +146,7 @@ func (o *office) headCommand(k *admin.BlockedKey, name, comment string) string {
 // mayBeInCall reports whether a call holds a lease on a key's head, which may be nil. A discarded message is a head
 // only while one does.
 func mayBeInCall(head *admin.Item, now time.Time) bool {
-	if head == nil || !stored.IsLeftCall(head.Error) {
+	if head == nil || !head.Wait.Reason.IsLeftCall() {
 		return false
 	}
 	return head.State == outbox.StateDiscarded || head.DueAt.After(now)
@@ -158,7 +157,7 @@ func failedAnAttempt(m *admin.Item) bool {
 	if m == nil || m.State != outbox.StateRetrying {
 		return false
 	}
-	return m.Error != "" && !m.Queued && !adminview.IsSnooze(m.Error)
+	return m.Error != "" && !m.Queued && !m.Wait.Reason.IsSnooze(m.Class)
 }
 
 // whyStopped returns a line about the keys of a route that cannot send. It is empty if the route can

@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
 func TestCommandsExplainACallThatHasOutlivedItsShard(t *testing.T) {
-	for text, shown := range map[string]string{
-		stored.CallMarker("old", "1", 0): `continued in relay "old"`,
-		stored.CallCutOff:                "cut off by a stop",
+	for wait, shown := range map[waits.Wait]string{
+		{Reason: waits.Running, For: "old", Call: waits.Call{Token: "A-1"}}: `continued in relay "old"`,
+		{Reason: waits.CutOff}: "cut off by a stop",
 	} {
 		o := newServedOutbox(t, "handler:shop", threeOfAKey...)
-		o.park(storage.Outcome{State: outbox.StatePending, RetryAfter: time.Hour, Error: text})
+		o.park(storage.Outcome{State: outbox.StatePending, RetryAfter: time.Hour, Facts: waits.Facts{Wait: wait}})
 		o.prints("keys", "(?s)"+shown+".*waits for that call", "for their turn")
 		o.prints("status", "waits for that call", "for their turn")
 		o.prints("show 0/1", shown, `\(handover`)

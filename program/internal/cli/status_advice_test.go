@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -10,8 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -79,8 +79,8 @@ const intervention = `postrider (retry|release|discard)|to retry, release or dis
 
 func TestKeysWithoutAFunctionAreNotSaidToContinue(t *testing.T) {
 	o := newServedOutbox(t, "handler:shop", threeOfAKey...)
-	snoozed := outbox.Snooze(time.Minute, errors.New(stored.NoFunction+` type "order.refunded"`))
-	o.park(storage.Outcome{State: outbox.StateRetrying, RetryAfter: time.Minute, Error: snoozed.Error()})
+	snoozed := outbox.Snooze(time.Minute, contract.ErrNoFunction)
+	o.park(storage.Outcome{State: outbox.StateRetrying, RetryAfter: time.Minute, Error: snoozed.Error(), Facts: waits.Facts{Wait: waits.Wait{Reason: waits.NoFunction}}})
 	o.prints("keys", "waits until you deploy a function", "continue automatically|"+intervention)
 }
 

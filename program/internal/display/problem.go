@@ -47,8 +47,7 @@ func ProblemDetails(p adminview.Problem) (lines []string) {
 		lines = append(lines, "- and "+phrase.Number(int64(more))+" more, which status --json lists")
 	}
 	if p.Error != "" {
-		reasonFirst := (&admin.Group{Text: p.Error, Error: p.Error}).Title()
-		lines = append(lines, Safe(p.ErrorLabel()+": "+reasonFirst))
+		lines = append(lines, Safe(p.ErrorLabel()+": "+p.ErrorTitle()))
 	}
 	return lines
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/postgres"
 )
 
 // growAgainAfter is how long a pool does not try for an extra connection after it has failed to get one.
@@ -39,8 +39,8 @@ type Pool struct {
 }
 
 var (
-	_ contract.ConfiguredPool[*pgxpool.Config] = (*Pool)(nil)
-	_ contract.ResettablePool                  = (*Pool)(nil)
+	_ postgres.ConfiguredPool = (*Pool)(nil)
+	_ postgres.ResettablePool = (*Pool)(nil)
 )
 
 // lane is also the tracer of its pool. That is how it learns when it is free again.

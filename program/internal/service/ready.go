@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
@@ -159,7 +159,7 @@ func public(text string) string {
 	if before, _, found := strings.Cut(text, brokenResponse); found {
 		text = before + brokenResponse + "(hidden)"
 	}
-	return config.Redact(stored.HideReceiversWords(text))
+	return config.Redact(errortext.HideReceiversWords(text))
 }
 
 func since(t time.Time) string { return t.UTC().Format(time.RFC3339) }

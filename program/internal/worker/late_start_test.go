@@ -45,7 +45,7 @@ func TestPermitDelaysTheNextLeaseWhileItIsValid(t *testing.T) {
 		var steps atomic.Int32
 		ctx := contract.WithStepCounter(context.Background(), &steps)
 		permitStart(ctx)
-		permitStart(contract.WithStartCheck(ctx, func() error { return errUnstarted }))
+		permitStart(contract.WithCall(ctx, contract.Call{MayStart: func() error { return errUnstarted }}))
 		time.Sleep(contract.PromptStart - time.Millisecond)
 		during := steps.Load()
 		time.Sleep(2 * time.Millisecond)

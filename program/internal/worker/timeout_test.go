@@ -37,7 +37,7 @@ func withTimeout(t *testing.T, timeout *millis, test func(f *timeoutFixture)) {
 // timesOut reports whether a call times out before parent returns. The parent then sends the result.
 func (f *timeoutFixture) timesOut(parent func(cs *calls, number int64)) bool {
 	ended := make(chan delivery)
-	ctx := contract.WithProgress(f.Context(), &contract.Progress{})
+	ctx := contract.WithCall(f.Context(), contract.Call{Progress: &contract.Progress{}})
 	go func() { ended <- f.publisher.deliver(ctx, []outbox.Message{{}}) }()
 	synctest.Wait()
 	cs := &f.publisher.parent.calls

@@ -70,7 +70,7 @@ type Record struct {
 	accounts   map[string]*Account // by destination
 	keys       map[string]*parkedKey
 	recallable map[*Group]struct{} // with messages that wait for a recall
-	inMemory   map[int64]string    // the returned messages; the discarded ones with their last error
+	inMemory   map[int64]struct{}  // the returned messages, and the discarded ones
 	unaudited  int                 // entries for which needsAudit is true
 	audit      uint32              // the number of the latest audit
 }
@@ -129,7 +129,7 @@ func (r *Record) init() {
 	r.accounts = map[string]*Account{}
 	r.keys = map[string]*parkedKey{}
 	r.recallable = map[*Group]struct{}{}
-	r.inMemory = map[int64]string{}
+	r.inMemory = map[int64]struct{}{}
 }
 
 // Park records that a message is parked as pending.
@@ -187,11 +187,10 @@ func (r *Record) Return(seq int64) (why Reason, origin Origin) {
 }
 
 // Discard records that an operator has discarded a message, if the message is in memory.
-func (r *Record) Discard(seq int64, lastError string) {
+func (r *Record) Discard(seq int64) {
 	e := r.entries[seq]
 	if e.state.inMemory() {
 		r.set(seq, e, Discarded)
-		r.inMemory[seq] = lastError
 	}
 }
 
@@ -254,13 +253,8 @@ func setMember[K comparable, V any](set map[K]V, key K, member bool) {
 	}
 }
 
-// Discarded returns the last error of a message in the state Discarded.
-func (r *Record) Discarded(seq int64) (lastError string, discarded bool) {
-	if r.entries[seq].state != Discarded {
-		return "", false
-	}
-	return r.inMemory[seq], true
-}
+// Discarded reports whether a message has the state Discarded.
+func (r *Record) Discarded(seq int64) bool { return r.entries[seq].state == Discarded }
 
 // InMemory returns the numbers of the parked messages that are in memory.
 func (r *Record) InMemory() []int64 { return slices.Collect(maps.Keys(r.inMemory)) }

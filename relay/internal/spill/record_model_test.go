@@ -26,11 +26,10 @@ type model struct {
 }
 
 type modelRow struct {
-	Message   // without a key, unless it closes that or was retried
-	why       Reason
-	state     State
-	lastError string
-	seen      bool // since the latest audit began
+	Message // without a key, unless it closes that or was retried
+	why     Reason
+	state   State
+	seen    bool // since the latest audit began
 }
 
 func (row *modelRow) isPending() bool  { return row.state == Parked || row.state == Recalled }
@@ -152,14 +151,14 @@ func (m *model) handOut(seq int64) {
 	why, origin := m.record.Return(seq)
 	check(m.t, "reason of a returned message", why, wantWhy)
 	check(m.t, "origin of a returned message", origin, wantOrigin)
-	row.state, row.lastError = Returned, ""
+	row.state = Returned
 }
 
 func (m *model) discard(seq int64) {
-	m.record.Discard(seq, "refused")
+	m.record.Discard(seq)
 	row := m.rows[seq]
 	if row != nil && row.isInMemory() {
-		row.state, row.lastError = Discarded, "refused"
+		row.state = Discarded
 	}
 }
 
@@ -218,9 +217,7 @@ func (m *model) checkMessages() {
 		return row.isEvicted() && row.isPending() && !m.behindRefusal(row)
 	}))
 	for seq, row := range m.rows {
-		lastError, discarded := r.Discarded(seq)
-		check(t, "discarded", discarded, row.state == Discarded)
-		check(t, "last error", lastError, row.lastError)
+		check(t, "discarded", r.Discarded(seq), row.state == Discarded)
 	}
 }
 

@@ -64,7 +64,7 @@ func (c *checker) parkedCounts(route int) {
 func (c *checker) waitingOn(name string) (byKey map[string]int, all int) {
 	byKey = map[string]int{}
 	for _, m := range c.past.messages {
-		if waits(c.seen.listed[listing{name, m.id}].State) {
+		if isWaiting(c.seen.listed[listing{name, m.id}].State) {
 			byKey[m.key]++
 			all++
 		}

@@ -73,7 +73,7 @@ func (t *timeline) faultTimes() (all []span) {
 	return t.untilCallsEnd(all)
 }
 
-// trialTimes covers each call that a relay has recorded as a crash trial, with a give-up function that runs in it.
+// trialTimes covers each call that a relay has recorded as a crash trial.
 //
 // Guarantee 5: "the messages that may have been in flight are sent one at a time".
 func (t *timeline) trialTimes() cover {
@@ -85,11 +85,7 @@ func (t *timeline) trialTimes() cover {
 			if !charged.forTrial || next < 0 {
 				continue
 			}
-			last := d.attempts[next]
-			if next+1 < len(d.attempts) && d.attempts[next+1].continues == last {
-				last = d.attempts[next+1]
-			}
-			all = append(all, span{charged.at, last.to})
+			all = append(all, span{charged.at, d.attempts[next].to})
 		}
 	}
 	return union(all)

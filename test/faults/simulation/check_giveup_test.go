@@ -64,10 +64,20 @@ func (c *checker) wrongFunction(index int, m *message, earlier []*attempt, a *at
 		return "is given up before it has failed"
 	case failure.Error == "" || strings.Contains(failure.Error, giveUpError):
 		return fmt.Sprintf("is given up with the error %q, which is not the handler's", failure.Error)
-	case a.continues != nil && !strings.Contains(failure.Error, string(a.continues.answer)):
-		return fmt.Sprintf("is given up with the error %q, after the answer %q", failure.Error, a.continues.answer)
+	case !hasErrorOfHandler(earlier, a):
+		return fmt.Sprintf("is given up with the error %q, which is not that of its last attempt", failure.Error)
 	}
 	return ""
+}
+
+// hasErrorOfHandler reports whether a give-up function that follows a recorded refusal is told of that one.
+func hasErrorOfHandler(earlier []*attempt, a *attempt) bool {
+	if len(earlier) == 0 {
+		return true
+	}
+	last := earlier[len(earlier)-1]
+	isRefusal := !last.isGiveUp() && last.recorded && last.answer == permanent
+	return !isRefusal || strings.Contains(a.told.Failure.Error, string(last.answer))
 }
 
 // mustRememberFailure reports whether the relay has called the give-up function before a later attempt, and nothing has
@@ -77,28 +87,13 @@ func (c *checker) mustRememberFailure(route int, m *message, earlier []*attempt,
 		since := span{min(a.readAt, a.wholeCall().from), later.from}
 		d := &m.on[route]
 		isAfresh := d.did(admin.Retry, since) || d.did(admin.Replay, since)
-		return a.isGiveUp() && !isAfresh && !c.mayForgetFailure(route, m, since)
+		return a.isGiveUp() && !isAfresh
 	})
 }
 
-// mayForgetFailure reports whether a call of a give-up function has ended without a recorded result, or a deploy has removed
-// the function.
-//
-// Guarantee 13: "A call that outlasts the drain is cancelled, and its message runs again".
-// Guarantee 2: "a relay that crashes or loses its lease".
-func (c *checker) mayForgetFailure(index int, m *message, since span) bool {
-	isCancelled := slices.ContainsFunc(m.on[index].attempts, func(a *attempt) bool { return a.isGiveUp() && a.cancelled && since.contains(a.from) })
-	isRemoved := c.anyRelay(index, since, func(r route) bool { return !r.givesUp(m.event()) })
-	return isCancelled || isRemoved || slices.ContainsFunc(c.past.relays, func(l *lifetime) bool { return l.faultIn(since) })
-}
-
-// followsFailure reports whether a later attempt is what a handler's permanent error leads to, if there is a give-up function:
-// that function, or the handler if the failure may be forgotten.
+// followsFailure reports whether a later attempt is what a handler's permanent error leads to: its give-up function.
 func (c *checker) followsFailure(route int, m *message, failed, later *attempt) bool {
-	if failed.isGiveUp() || !failed.by.routes[route].givesUp(m.event()) {
-		return false
-	}
-	return later.isGiveUp() || c.mayForgetFailure(route, m, span{failed.from, later.from})
+	return !failed.isGiveUp() && failed.by.routes[route].givesUp(m.event()) && later.isGiveUp()
 }
 
 // wrongEnding says why a message with a give-up function must not have failed or expired.

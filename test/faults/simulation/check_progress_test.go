@@ -5,7 +5,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-func waits(s outbox.State) bool {
+func isWaiting(s outbox.State) bool {
 	return s == outbox.StatePending || s == outbox.StateRetrying || s == outbox.StateScheduled || s == outbox.StateBlocked
 }
 
@@ -20,7 +20,7 @@ func (c *checker) progress() {
 			held[m.key] = held[m.key] || c.seen.listed[listing{name, m.id}].Holds && holdsKeys(c.seen.config[route]) && !m.isRun()
 		}
 		for _, m := range c.past.messages {
-			if s := c.seen.listed[listing{name, m.id}]; waits(s.State) && !(s.State == outbox.StateBlocked && held[m.key]) {
+			if s := c.seen.listed[listing{name, m.id}]; isWaiting(s.State) && !(s.State == outbox.StateBlocked && held[m.key]) {
 				c.report(violation{rule: ruleStalled, route: route, message: m}, "is still %s at %v: %s", s.State, c.seen.to, s.Error)
 			}
 		}

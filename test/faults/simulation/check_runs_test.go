@@ -63,20 +63,14 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 	case e.begun != "":
 		return e.begun
 	}
-	var retriedAt time.Duration // a retry resets the attempts
 	for _, did := range d.actions {
-		if did.kind != admin.Retry || did.to >= e.at {
-			continue
-		}
-		if did.was == outbox.StateFailed || did.was == outbox.StateExpired {
+		if did.kind == admin.Retry && did.to < e.at && (did.was == outbox.StateFailed || did.was == outbox.StateExpired) {
 			return "was retried"
 		}
-		retriedAt = max(retriedAt, did.to)
 	}
 	for _, a := range d.attempts {
 		isCertain := a.batch == 0 && a.to <= e.at && !a.by.faultIn(span{a.from - c.scale(c.plan.lease()), e.at})
 		switch {
-		case (!a.answer.costs() || a.to <= retriedAt) && d.mayForgetCall(span{a.to, e.at}):
 		case isCertain && a.answer.isResult() && a.by.routes[route].Mode != runs:
 			return "has had the answer " + string(a.answer)
 		case a.leftAt > 0 && a.cancelled && a.from < e.at:
@@ -84,13 +78,6 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 		}
 	}
 	return ""
-}
-
-// mayForgetCall reports whether the stored state may no longer show a call that has used no attempt.
-//
-// Guarantee 15: "until the relay sets the run aside without a result".
-func (d *delivery) mayForgetCall(since span) bool {
-	return slices.ContainsFunc(d.setAside, since.contains)
 }
 
 // mustBeSuperseded reports whether the store had told a relay of a newer run before the run's first attempt. After

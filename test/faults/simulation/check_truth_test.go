@@ -70,7 +70,7 @@ func (c *checker) kept(route int, m *message) {
 		return
 	}
 	state := c.seen.listed[listing{c.seen.config[route].Settings.Name, m.id}].State
-	onRoute := waits(state) || state == outbox.StateFailed
+	onRoute := isWaiting(state) || state == outbox.StateFailed
 	unrouted := c.seen.listed[listing{"", m.id}].State == admin.NoRoute
 	if !onRoute && !unrouted {
 		c.report(violation{rule: ruleOwed, route: route, message: m, state: state}, "is unsent at %v, and deleted or free to be deleted", c.seen.to)

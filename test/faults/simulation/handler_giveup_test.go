@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"context"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -52,17 +51,6 @@ func (a *attempt) isGiveUp() bool { return a.told.Failure != nil }
 
 // gaveUp reports whether the attempt has committed the give-up function.
 func (a *attempt) gaveUp() bool { return a.isGiveUp() && !a.skipped && a.arrival > 0 }
-
-// joinCall links a give-up call to the handler's call before it, if the relay makes both as one. It needs the world's mutex.
-func (d *delivery) joinCall(ctx context.Context, a *attempt) {
-	a.progress = contract.ProgressOf(ctx)
-	for _, earlier := range d.attempts {
-		if a.isGiveUp() && earlier.progress == a.progress {
-			a.continues, a.leftAt = earlier, earlier.leftAt
-			earlier.recorded = true // the call has only one result
-		}
-	}
-}
 
 // inboxSkips reports whether an inbox would keep a call from its function. It is false if only the handler is involved,
 // whose repetitions meet faults like those of any receiver.

@@ -88,14 +88,11 @@ var fallbacks = []situation{
 }
 
 var givingUp = []situation{
-	{"a give-up in the handler's call", givenUp(func(a *attempt, _ route) bool { return a.continues != nil && a.gaveUp() })},
 	{"a give-up after the last attempt", givenUp(func(a *attempt, r route) bool { return a.told.Number > r.maxAttempts() })},
-	{"a give-up in a call of its own", givenUp(func(a *attempt, _ route) bool {
-		return a.continues == nil && a.told.Failure.State == outbox.StateFailed
-	})},
+	{"a give-up after an error", givenUp(func(a *attempt, _ route) bool { return a.gaveUp() && a.told.Failure.State == outbox.StateFailed })},
 	{"a give-up after an expiry", givenUp(func(a *attempt, _ route) bool { return a.told.Failure.State == outbox.StateExpired })},
 	{"a give-up of a batch handler", givenUp(func(_ *attempt, r route) bool { return r.BatchSize > 0 })},
-	{"a give-up in a left call", givenUp(func(a *attempt, _ route) bool { return a.continues != nil && a.continues.leftAt > 0 })},
+	{"a give-up in a left call", givenUp(func(a *attempt, _ route) bool { return a.leftAt > 0 })},
 	{"a give-up that the inbox skips", givenUp(func(a *attempt, _ route) bool { return a.skipped })},
 	{"a give-up that is cancelled", givenUp(func(a *attempt, _ route) bool { return a.cancelled })},
 	{"a give-up function that fails", settled(bothErrors)},

@@ -95,7 +95,6 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 		r.wasParked, r.reloaded = d.wasParked, d.reloaded
 		r.told = contract.AttemptOf(ctx, i)
 		r.waited, _ = ctx.Value(waitedKey{}).(time.Duration)
-		d.joinCall(ctx, r.attempt)
 		r.planned, r.blameless = p.decide(m, r.attempt)
 		if r.isGiveUp() && !r.skipped && !r.blameless {
 			r.told.Failure.Reach()

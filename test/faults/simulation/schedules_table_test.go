@@ -10,7 +10,6 @@ import (
 
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/schedules"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -188,15 +187,6 @@ func (l *lease) watchRun(m *message, d *storage.Delivery) {
 func (l *lease) noteSuperseded(m *message, o storage.Outcome) {
 	if m.isRun() && o.State == outbox.StateExpired {
 		m.on[l.route].superseded = true
-	}
-}
-
-// noteSetAside records an outcome that is about to park a run without a result. It needs the world's mutex.
-func (l *lease) noteSetAside(o storage.Outcome) {
-	w := l.store.p.w
-	hasNoResult := (o.State == outbox.StatePending || o.State == outbox.StateBlocked) && !stored.IsLeftCall(o.Error)
-	if m := w.byID[o.Delivery.Message.ID]; m != nil && m.isRun() && hasNoResult {
-		m.on[l.route].setAside = append(m.on[l.route].setAside, w.now())
 	}
 }
 

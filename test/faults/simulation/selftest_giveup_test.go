@@ -20,9 +20,7 @@ func ofGiveUp(name string, want rule, a answer, falsify func(m *message, handled
 }
 
 var falsifiedGiveUps = []falsification{
-	ofGiveUp("given up too early", ruleGiveUp, accepted, func(_ *message, handled, givenUp *attempt) {
-		handled.answer, givenUp.continues = retryable, nil
-	}),
+	ofGiveUp("given up too early", ruleGiveUp, accepted, func(_ *message, handled, _ *attempt) { handled.answer = retryable }),
 	ofGiveUp("given up in a batch", ruleGiveUp, accepted, func(_ *message, _, givenUp *attempt) { givenUp.batch = 2 }),
 	ofGiveUp("given up without a function", ruleGiveUp, accepted, func(m *message, _, givenUp *attempt) {
 		m.eventType, givenUp.by.routes = addedType, addedFunction(0, 1).Routes

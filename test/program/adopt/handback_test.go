@@ -8,7 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/poll"
 	"github.com/postrider/postrider/internal/storage"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -128,7 +128,7 @@ func TestHandBackMarksTheRows(t *testing.T) {
 		{Delivery: got[0], State: outbox.StateSent},
 		{Delivery: got[1], State: outbox.StateFailed, Attempts: 1, Error: "refused"},
 		{Delivery: got[2], State: outbox.StateRetrying, Attempts: 1, Error: "refused", RetryAfter: time.Hour},
-		{Delivery: got[3], State: outbox.StatePending, Error: stored.CallMarker("a", "1", 0), RetryAfter: time.Hour},
+		{Delivery: got[3], State: outbox.StatePending, Facts: waits.Facts{Wait: waits.Wait{Reason: waits.Running, Call: waits.Call{Token: "A-1"}}}, RetryAfter: time.Hour},
 		{Delivery: got[4], State: outbox.StateSent},
 	}
 

@@ -1,7 +1,6 @@
 package advice_test
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,7 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/redisserver"
@@ -113,7 +112,7 @@ func routeIncidents() []incident {
 		},
 		{
 			name: "no function", problem: onShop(admin.KindNoFunction),
-			stage: reject(outbox.Permanent(errors.New(stored.NoFunction+` topic "orders" without a type`)), failed),
+			stage: reject(outbox.Permanent(fmt.Errorf(`%w topic "orders" without a type`, contract.ErrNoFunction)), failed),
 			shows: map[string][]string{"list --route --state retrying,failed --wide --error": {"bad-1", "without a type"}},
 			fixes: map[string]fix{
 				"retry --route --state failed --error": {before: fixCause, changes: states{"shop/bad-1": sent}, alsoEnds: []problem{onShop(admin.KindFailed)}},

@@ -6,7 +6,6 @@ import (
 
 	"github.com/postrider/postrider/dashboard"
 	"github.com/postrider/postrider/internal/admin"
-	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/test/internal/incident"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -27,13 +26,13 @@ func TestSearchInAllStatesFindsTheErrorOfAnOutage(t *testing.T) {
 		stop := o.Relay("one")
 		o.Enqueue(incident.Order("sent"))
 		o.Await(1, "receipt")
-		failWith(o, stored.WaitsForDestination+"mail: connection refused")
+		failWith(o, "rejected")
 		stop()
 		due := "due_at"
 		if strings.HasPrefix(o.URL, "sqlite:") {
 			due = "due"
 		}
-		o.Exec("UPDATE @parked SET state = 'pending', attempts = 0, error_class = '', " + due + " = changed_at") // as an outage leaves it
+		o.Exec("UPDATE @parked SET state = 'pending', attempts = 0, error_class = '', error = 'waits for destination mail: connection refused', " + due + " = changed_at") // as an outage leaves it
 		o.Enqueue(incident.Order("unread"))
 
 		c.page("messages?q=refused&state=pending&state=retrying&state=blocked", 200, "1 message,")

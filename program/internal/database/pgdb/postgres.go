@@ -18,7 +18,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/connect/netconn"
 	"github.com/postrider/postrider/internal/connect/pgurl"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/captured"
@@ -209,7 +208,7 @@ func (p *DB) Store(ctx context.Context, logger *slog.Logger) (store storage.Stor
 // limitedPool keeps the connection for notifications within limits.connections.
 type limitedPool struct{ *pgxpool.Pool }
 
-var _ contract.LimitedPool = limitedPool{}
+var _ postgres.LimitedPool = limitedPool{}
 
 func (limitedPool) LimitsAllConnections() {}
 

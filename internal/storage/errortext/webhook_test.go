@@ -1,4 +1,4 @@
-package stored
+package errortext
 
 import (
 	"strings"
@@ -24,14 +24,14 @@ func TestAnswersAreReadAsTheyAreWritten(t *testing.T) {
 		if got := HideReceiversWords(err); got != start+c.hidden {
 			t.Errorf("%s is hidden as %s", err, got)
 		}
-		if before, answer, found := CutWebhookAnswer(err); !found || before != who || answer != c.stored {
+		if before, answer, found := cutWebhookAnswer(err); !found || before != who || answer != c.stored {
 			t.Errorf("%s is cut into %q and %q", err, before, answer)
 		}
 	}
 }
 
 func TestASnoozeIsRecognized(t *testing.T) {
-	if err := outbox.Snooze(time.Minute, nil).Error(); !strings.Contains(err, Snoozed) {
+	if err := outbox.Snooze(time.Minute, nil).Error(); !strings.Contains(err, snoozed) {
 		t.Error(err)
 	}
 }

@@ -1,0 +1,6 @@
+from postrider.django._migration import Upgrade
+
+
+class Migration(Upgrade):
+    versions = {"postgresql": 22, "mysql": 6, "sqlite": 12}
+    dependencies = [("postrider", "0007_records")]

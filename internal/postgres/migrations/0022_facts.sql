@@ -1,0 +1,26 @@
+-- postrider:compatible_from 1
+-- postrider:locks parked
+--
+-- This migration changes no row, and can run again.
+
+-- reason says why a message waits, and is NULL if no relay of this version has written the row. waits_for is its
+-- destination, or the relay that runs its call. call_token and call_crashes describe that call. give_up_error is the
+-- handler's last error while the give-up function is next. begun means that a call has begun.
+-- Older relays write none of these, and change error without them.
+ALTER TABLE {{.Schema}}.parked ADD COLUMN IF NOT EXISTS reason text, ADD COLUMN IF NOT EXISTS waits_for text,
+	ADD COLUMN IF NOT EXISTS call_token text, ADD COLUMN IF NOT EXISTS call_crashes integer,
+	ADD COLUMN IF NOT EXISTS give_up_error text, ADD COLUMN IF NOT EXISTS begun boolean NOT NULL DEFAULT false;
+
+-- Operators have privileges on single columns. Whoever may erase an error must also clear the new ones.
+DO $grants$
+DECLARE
+	role text;
+BEGIN
+	FOR role IN
+		SELECT DISTINCT a.grantee::regrole::text FROM pg_attribute AS c, aclexplode(c.attacl) AS a
+		WHERE c.attrelid = '{{.SchemaLiteral}}.parked'::regclass AND c.attname = 'error' AND a.privilege_type = 'UPDATE' AND a.grantee <> 0
+	LOOP
+		EXECUTE format('GRANT UPDATE (reason, waits_for, call_token, call_crashes, give_up_error) ON %s.parked TO %s', '{{.SchemaLiteral}}', role);
+	END LOOP;
+END
+$grants$;
