@@ -3,12 +3,14 @@
 package contract
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
 const (
@@ -22,6 +24,7 @@ func TestGiveUp(t *testing.T) {
 			{Name: "billing", GiveUp: true, MaxAttempts: 2, Concurrency: 2},
 			{Name: "slow", GiveUp: true, MaxAttempts: 1, TimeoutMS: 3000},
 			{Name: "broken", GiveUp: true, MaxAttempts: 1, BatchSize: 1}, // its messages stay parked
+			{Name: "plain", MaxAttempts: 2},
 		}}
 		if v.kind != untyped {
 			d.Handlers = append(d.Handlers, handler{Name: "broken", Event: paid, MaxAttempts: 1, BatchSize: 1})
@@ -33,6 +36,7 @@ func TestGiveUp(t *testing.T) {
 		w.part(db, "a function that snoozes is called again", testGiveUpFunctionSnoozes)
 		w.part(db, "a function that fails holds the key until a retry", testGiveUpFunctionFails)
 		w.part(db, "a replay runs neither function", testReplayOfGivenUpMessages)
+		w.part(db, "an error can have the words of the relay", testErrorsLikeTheRelaysOwn)
 		w.part(db, "a timeout is given up", testTimeoutIsGivenUp)
 		if !db.isSQLite() { // the handler's transaction would keep the command out
 			w.part(db, "a last attempt that is erased is not given up", testErasedCallIsNotGivenUp)
@@ -189,6 +193,28 @@ func testHalfwayCommitIsNotGivenUp(_ *testing.T, db *database, w *worker) {
 	db.enqueue(m)
 	expectPlainFailure(db, w, m, "a retry will skip it")
 	db.awaitStory("broken", m.Key, "0")
+	if _, out, _ := programs.Run(db.t, programs.Environment(db.t, "POSTRIDER_DB="+db.url), binary(), "retry", m.ID.String(), "--yes"); !strings.Contains(out, "complete the work by hand") {
+		db.t.Errorf("retry does not refuse the message:\n%s", out)
+	}
+}
+
+// With these words, a relay says that a message is sent, is to be given up, or cannot be retried.
+func testErrorsLikeTheRelaysOwn(t *testing.T, db *database, w *worker) {
+	texts := []string{
+		"its shard was released during its call, which then succeeded",
+		`its give-up function is next, after the error "declined"`,
+		"a retry will skip it",
+	}
+	for i, text := range texts {
+		m := message("plain", fmt.Sprint("words-", i), failUntil(text), insert)
+		db.enqueue(m)
+		if got := db.awaitStanding("plain", m, outbox.StateFailed); got.Attempts != 2 || !strings.HasSuffix(got.Error, text) {
+			t.Errorf("after the error %q, the message is %+v", text, got)
+		}
+		w.open(text)
+		db.operate("retry", m.ID.String(), "--yes")
+		db.awaitStory("plain", m.Key, "0")
+	}
 }
 
 // expectPlainFailure waits until a message has failed with only its handler's error.
