@@ -44,6 +44,6 @@ func TestDjangoCompletesAnUpgrade(t *testing.T) {
 from django.core.management import call_command
 call_command("migrate", "postrider", "0006", fake=True)
 call_command("sqlmigrate", "postrider", "0007")
-call_command("migrate", "postrider")'`, "CANNOT BE WRITTEN AS SQL", "Applying postrider.0008_facts... OK")
+call_command("migrate", "postrider")'`, "CANNOT BE WRITTEN AS SQL", "Applying postrider.0007_records... OK")
 	upgrade.WantComplete(t, db, upgrade.OwnTransactions)
 }
