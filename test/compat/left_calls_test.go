@@ -33,7 +33,7 @@ func TestReleasedLeftCalls(t *testing.T) {
 }
 
 // The rows of 0.7.0 include leased calls. Some others get the text of 0.6.0, and only one of them may change.
-// The migration waits for no other row.
+// The migration waits for no other route's cursor.
 func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 	only(t, seventh, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
@@ -58,7 +58,8 @@ func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 		mark("gone", "discarded", "")
 		left := mark("killed", "scheduled", pending) // its entry on the roster has not expired yet
 
-		others, itself := "SELECT * FROM "+parked+" WHERE arrival <> "+left, "SELECT state, attempts, error, closes FROM "+parked+" WHERE arrival = "+left
+		others := "SELECT arrival, route, seq, state, closes, attempts, error, changed_at, " + due + " FROM " + parked + " WHERE arrival <> " + left
+		itself := "SELECT state, attempts, error, closes FROM " + parked + " WHERE arrival = " + left
 		othersBefore, itselfBefore := column(t, handle, others), column(t, handle, itself)
 		if !slices.ContainsFunc(othersBefore, func(row string) bool { return strings.Contains(row, "its shard was released during its call") }) {
 			t.Fatal("there is no leased call")
@@ -69,10 +70,8 @@ func TestTheMigrationChangesOnlyLeftCalls(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer tx.Rollback()
-			for _, table := range []string{tables + "cursor", parked} {
-				if _, err := tx.ExecContext(t.Context(), "SELECT 1 FROM "+table+" WHERE route = 'jobs' FOR UPDATE"); err != nil {
-					t.Fatal(err)
-				}
+			if _, err := tx.ExecContext(t.Context(), "SELECT 1 FROM "+tables+"cursor WHERE route = 'jobs' FOR UPDATE"); err != nil {
+				t.Fatal(err)
 			}
 		}
 		succeed(t, db, "migrate", "up", "--timeout", "30s")

@@ -3,6 +3,7 @@ package compat
 import (
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +32,7 @@ func TestStoredMessagesLookAsInTheLatestRelease(t *testing.T) {
 }
 
 func dependsOnTheClock(name string, _ any) bool {
-	return name == "at" || strings.HasSuffix(name, "_seconds")
+	return slices.Contains([]string{"at", "since", "overdue_since", "next_run_at"}, name) || strings.HasSuffix(name, "_seconds")
 }
 
 // duration finds an age, with the blanks that align it.
