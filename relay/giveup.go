@@ -13,9 +13,8 @@ import (
 // A message whose handler has a give-up function neither fails nor expires at first. It gets one more attempt, which calls
 // that function. Both functions have the same inbox record, so only one of them commits.
 //
-// After an error, the relay parks the message with waits.Facts.GiveUp, due at once. The function runs only for a message that
-// comes from the store with that fact, so the handler gets no further call, whatever interrupts the function. An expiry
-// needs no such record, because the message stays expired.
+// After an error, the function runs only once the store has waits.Facts.GiveUp. So the handler gets no further call,
+// whatever interrupts the function. An expiry needs no such record, because the message stays expired.
 
 // errUnknown is for a last attempt that has recorded no result.
 var errUnknown = errors.New("its last attempt ended in a crash, or outlasted a stop")
@@ -27,7 +26,7 @@ func (r *route) givesUp(m *outbox.Message) bool {
 
 // maxAttempts returns the attempts of a message, including that of its give-up function.
 func (r *route) maxAttempts(d *storage.Delivery) int {
-	if r.givesUp(&d.Message) {
+	if d.GiveUp != nil || r.givesUp(&d.Message) {
 		return r.Retry.MaxAttempts + 1
 	}
 	return r.Retry.MaxAttempts
@@ -58,28 +57,49 @@ func (w *worker) mayGiveUp(it *item, err error) bool {
 	return it.failure == nil && w.r.givesUp(&it.delivery.Message) && !contract.IsIncomplete(err)
 }
 
-// giveUp parks a message for its give-up function. o has the handler's attempts and its error. Requires route.mu.
-func (w *worker) giveUp(it *item, o storage.Outcome) {
-	it.delivery.GiveUp = new(o.Error)
-	o.State = outbox.StateRetrying
-	w.recordUnsent(it, o)
+// hasLostLastAttempt reports whether the handler's last attempt has no result, and the give-up function is to follow it.
+// Requires route.mu.
+func (w *worker) hasLostLastAttempt(it *item) bool {
+	d := it.delivery
+	return w.mayLackResult(d) && d.Attempts >= w.r.Retry.MaxAttempts && w.mayGiveUp(it, errUnknown)
 }
 
-// endIfHandlerIsDone ends a message that must not reach its handler again, and that is not ready for a give-up function
-// either. It returns false for any other. Requires route.mu.
-func (w *worker) endIfHandlerIsDone(it *item) bool {
-	d := it.delivery
-	switch {
-	case it.failure != nil:
-		return false
-	case d.GiveUp != nil: // a deploy adds or removes the function, and this worker would have failed the message
-		w.recordFailed(it, storage.Outcome{Attempts: d.Attempts, Error: *d.GiveUp})
-	case w.mayLackResult(d) && d.Attempts >= w.r.Retry.MaxAttempts && w.mayGiveUp(it, errUnknown):
-		w.giveUp(it, storage.Outcome{Attempts: d.Attempts, Error: describe(errUnknown)})
-	default:
-		return false
+// giveUp records that a message's give-up function is next. o has the handler's attempts and its error. The message is
+// pending, because no retry is to come. Requires route.mu.
+func (w *worker) giveUp(it *item, o storage.Outcome) {
+	it.delivery.GiveUp = new(o.Error)
+	o.State, o.RetryAfter = outbox.StatePending, time.Millisecond
+	if w.isEnding() {
+		w.recordUnsent(it, o)
+		return
 	}
-	return true
+	// The message stays in flight, or it would wait for room behind a backlog. Unlike in recordKept, its key's line does
+	// not learn of the row: the followers wait as behind a running call, and need not be parked.
+	o.Kept = true
+	it.complete(&o)
+	it.parked()
+	it.delivery.Attempts = o.Attempts
+	it.failure = &contract.Failure{State: outbox.StateFailed, Error: o.Error}
+	w.ledger.addGiveUp(&o, it)
+	if over := w.trials.end(it); over != nil {
+		w.ledger.closeAfterCommit(over)
+	}
+}
+
+// queueGiveUp lets a message wait for its give-up function, once giveUp's outcome is committed. Requires route.mu.
+func (w *worker) queueGiveUp(it *item) {
+	if w.isEnding() {
+		return // the next lease has it
+	}
+	w.spill.noteReturned(it) // only a watch notices the discard of a parked message
+	w.queueFor(&it.delivery.Message).requeue([]*item{it})
+}
+
+// failWithoutGiveUp fails a message whose give-up function is next, in a worker that lacks it. The handler must not run
+// again, because that function may have begun. Requires route.mu.
+func (w *worker) failWithoutGiveUp(it *item) {
+	d := it.delivery
+	w.recordFailed(it, storage.Outcome{Attempts: d.Attempts, Error: *d.GiveUp + "; then a worker without its give-up function got it"})
 }
 
 // noteGivenUp counts and logs a message whose call has succeeded, if its give-up function has run. Unlike other lines,

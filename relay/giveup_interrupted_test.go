@@ -21,6 +21,7 @@ import (
 // first call, until that is cancelled.
 type decliningHandler struct {
 	lacksGiveUp atomic.Bool // in the relays that start from now on
+	cancelled   atomic.Bool
 
 	mu    sync.Mutex
 	calls []string
@@ -47,6 +48,7 @@ func (h *decliningHandler) Publish(ctx context.Context, _ []outbox.Message) []ou
 		return []outbox.Result{{Err: outbox.Permanent(errors.New("declined"))}}
 	case 2:
 		<-ctx.Done()
+		h.cancelled.Store(true)
 		return []outbox.Result{{Err: outbox.Unavailable(ctx.Err())}}
 	}
 	return []outbox.Result{{}}
@@ -73,7 +75,7 @@ func withRunningGiveUp(t *testing.T, test func(*givingUp)) {
 }
 
 func (g *givingUp) start(store relay.Store) (stop func() error) {
-	route := relay.Route{Name: "charge", Topics: []string{"**"}, Publisher: &g.handler}
+	route := relay.Route{Name: "charge", Topics: []string{"**"}, Publisher: &g.handler, Retry: relay.RetryPolicy{MaxAttempts: 1}}
 	_, stop = start(g.T, relay.Config{Store: store, Routes: []relay.Route{route}})
 	stop = sync.OnceValue(stop)
 	g.Cleanup(func() { _ = stop() })
@@ -135,6 +137,29 @@ func TestAWorkerWithoutTheGiveUpFunctionFailsTheMessage(t *testing.T) {
 		_ = g.stop() // the call is cut off
 		g.handler.lacksGiveUp.Store(true)
 		g.start(g.store)
-		g.want("failed: declined", "handle", "give up: declined")
+		g.want("failed: declined; then a worker without its give-up function got it", "handle", "give up: declined")
+	})
+}
+
+func TestADiscardReachesAGiveUpFunction(t *testing.T) {
+	withRunningGiveUp(t, func(g *givingUp) {
+		request := admin.Request{Action: admin.Discard, By: "anna", Filter: admin.Filter{Route: "charge", States: []outbox.State{outbox.StatePending}}}
+		if _, err := admin.New(memstore.NewAdmin(g.store)).Act(g.Context(), request); err != nil {
+			g.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		if !g.handler.cancelled.Load() {
+			g.Error("its call goes on")
+		}
+		g.want(`discarded: its give-up function is next, after the error "declined"`, "handle", "give up: declined")
+	})
+}
+
+func TestARunningGiveUpFunctionIsNoProblem(t *testing.T) {
+	withRunningGiveUp(t, func(g *givingUp) {
+		s, err := admin.New(memstore.NewAdmin(g.store)).Status(g.Context(), admin.StatusOptions{})
+		if found := s.Findings(0); err != nil || len(found) > 0 {
+			g.Errorf("%v: %+v", err, found)
+		}
 	})
 }

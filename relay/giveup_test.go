@@ -142,6 +142,29 @@ func TestGivingUpLeavesTheRateToTheHandler(t *testing.T) {
 	})
 }
 
+// The backlog is larger than the memory, and waits for the rate.
+func TestGivingUpWaitsForNoBacklogAndParksNoFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{Shards: 1})
+		var backlog []outbox.Message
+		for i := range 3000 {
+			backlog = append(backlog, message(fmt.Sprint(i%500), i))
+		}
+		enqueue(t, store, backlog...)
+		h := &eventHandler{handle: outbox.Permanent(errors.New("declined"))}
+		route := relay.Route{Name: "charge", Topics: []string{"**"}, Publisher: h, Rate: 5}
+		r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}, Limits: relay.Limits{InFlightMessages: 1000}})
+		time.Sleep(10 * time.Second)
+		blocked := r.Stats().Routes[0].Blocked
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+		if handled := len(h.handled); handled < 45 || len(h.givenUp) < handled-2 || blocked > 0 {
+			t.Errorf("%d have failed, %d are given up, and %d were blocked", handled, len(h.givenUp), blocked)
+		}
+	})
+}
+
 func TestAnOldBacklogWaitsForItsFunctionAndSplitsNoBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(memstore.Options{Shards: 1})

@@ -107,14 +107,11 @@ const (
 				WHEN o.state = 'scheduled' THEN coalesce(p.not_before, '-infinity')
 				WHEN o.state = 'blocked' AND NOT o.closes THEN '-infinity' END,
 			attempts = CASE WHEN o.heard THEN p.attempts ELSE o.attempts END,
-			error = CASE WHEN ` + keepsErrorSQL + ` THEN p.error ELSE o.error END,
-			reason = CASE WHEN ` + keepsErrorSQL + ` THEN p.reason ELSE o.reason END,
-			waits_for = CASE WHEN ` + keepsErrorSQL + ` THEN p.waits_for ELSE nullif(o.waits_for, '') END,
-			call_token = CASE WHEN ` + keepsErrorSQL + ` THEN p.call_token ELSE nullif(o.call_token, '') END,
-			call_crashes = CASE WHEN ` + keepsErrorSQL + ` THEN p.call_crashes ELSE nullif(o.call_crashes, 0) END,
-			give_up_error = CASE WHEN ` + keepsErrorSQL + ` THEN p.give_up_error ELSE o.give_up_error END,
+			(error, error_class, reason, waits_for, call_token, call_crashes, give_up_error) = (
+				SELECT p.error, p.error_class, p.reason, p.waits_for, p.call_token, p.call_crashes, p.give_up_error WHERE ` + keepsErrorSQL + `
+				UNION ALL SELECT o.error, CASE o.state WHEN 'blocked' THEN p.error_class ELSE o.class END,
+					o.reason, nullif(o.waits_for, ''), nullif(o.call_token, ''), nullif(o.call_crashes, 0), o.give_up_error WHERE NOT ` + keepsErrorSQL + `),
 			begun = p.begun OR o.begun,
-			error_class = CASE WHEN ` + keepsErrorSQL + ` OR o.state = 'blocked' THEN p.error_class ELSE o.class END,
 			history = CASE WHEN o.class = '' THEN p.history ELSE (p.history - (-20)) || ` + attemptSQL + ` END,
 			arrival = CASE WHEN p.state = 'scheduled' AND o.state IN ('blocked', 'pending') THEN o.place ELSE p.arrival END,
 			changed_at = CASE WHEN o.heard THEN p.changed_at ELSE clock_timestamp() END,

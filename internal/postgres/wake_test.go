@@ -290,7 +290,7 @@ func TestTheMigrationForWakingNeedsNoDomain(t *testing.T) {
 		DROP TABLE postrider.cron; DROP FUNCTION postrider.cron_enqueue;
 		DROP FUNCTION postrider.idle_state, postrider.inbox_claim, postrider.commit_trigger, postrider.commit_order, postrider.commit_install CASCADE;
 		CREATE ROLE deploy LOGIN; GRANT ALL ON SCHEMA postrider TO deploy; GRANT ALL ON ALL TABLES IN SCHEMA postrider TO deploy;
-		ALTER TABLE postrider.meta OWNER TO deploy; ALTER FUNCTION postrider.capture_watch OWNER TO deploy`)
+		ALTER TABLE postrider.meta OWNER TO deploy; ALTER TABLE postrider.parked OWNER TO deploy; ALTER FUNCTION postrider.capture_watch OWNER TO deploy`)
 	conn := mustAnswer[*pgx.Conn](t)(pgx.Connect(t.Context(), server.URL("postgres")))
 	defer conn.Close(context.Background()) //nolint:errcheck
 	exec(t, conn, `SET SESSION AUTHORIZATION deploy`)

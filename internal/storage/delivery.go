@@ -106,7 +106,7 @@ type Outcome struct {
 	//   - Scheduled: it is parked until its NotBefore.
 	//   - Expired: its Expires has passed.
 	//   - Discarded: only for a delivery that had this state.
-	//   - Pending with a RetryAfter: the message is parked until its destination may be back.
+	//   - Pending with a RetryAfter: the message is parked until its destination may be back, or for its give-up function.
 	//   - Pending without a RetryAfter: the message is returned. Nothing is recorded, and
 	//     this lease does not deliver it again.
 	//

@@ -71,11 +71,12 @@ func TestGiveUpIsReadFromTheSentenceOrTheColumn(t *testing.T) {
 		row  Row
 		want *string
 	}{
-		"a released sentence":        {Row{Error: text + ": down"}, new(declined)},
-		"a later released sentence":  {Row{Error: text, GiveUp: new("earlier")}, new(declined)},
-		"a sentence that is cut off": {Row{Error: text[:60], GiveUp: new(declined)}, new(declined)},
-		"a call that is cut off":     {Row{Error: callCutOff, Reason: waits.CutOff, GiveUp: new(declined)}, new(declined)},
-		"a later error":              {Row{Error: "locked", GiveUp: new(declined)}, nil},
+		"a released sentence":          {Row{Error: text + ": down"}, new(declined)},
+		"a later released sentence":    {Row{Error: text, GiveUp: new("earlier")}, new(declined)},
+		"a sentence that is cut off":   {Row{Error: text[:60], GiveUp: new(declined)}, new(declined)},
+		"a call that is cut off":       {Write(waits.Facts{Wait: waits.Wait{Reason: waits.CutOff}, GiveUp: new(declined)}, ""), new(declined)},
+		"a later call that is cut off": {Row{Error: callCutOff, Reason: waits.CutOff, GiveUp: new(declined)}, nil},
+		"a later error":                {Row{Error: "locked", GiveUp: new(declined)}, nil},
 	} {
 		if diff := cmp.Diff(c.want, c.row.Read().GiveUp); diff != "" {
 			t.Errorf("%s: %s", name, diff)
@@ -85,7 +86,7 @@ func TestGiveUpIsReadFromTheSentenceOrTheColumn(t *testing.T) {
 
 // These are the comparisons of 0.8.0.
 func TestNoReleaseFindsASentenceInAHandlersError(t *testing.T) {
-	beginnings := []string{leftCall, unleasedCall, waitsFor, waitsForTopic, topicDropped, givingUp}
+	beginnings := []string{leftCall, unleasedCall, waitsForTurn, waitsForDestination, waitsForTopic, topicDropped, givingUp}
 	anywhere := []string{snoozed, partlyCommitted, NoFunction}
 	for _, words := range append(beginnings, anywhere...) {
 		for _, text := range []string{words, words + words, strings.ToUpper(words), "then " + words + `"x"`} {

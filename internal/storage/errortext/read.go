@@ -14,14 +14,15 @@ const (
 	// a sentence from the handler's words.
 	ReasonSQL = `(CASE WHEN error = '' THEN ''
 		WHEN error = '` + callSucceeded + `' THEN 'succeeded'
-		WHEN error = '` + callUndecided + `' THEN 'undecided'
-		WHEN error = '` + callCutOff + `' OR ` + isUnleasedSQL + ` THEN 'cut_off'
+		WHEN error LIKE '` + callUndecided + `%' THEN 'undecided'
+		WHEN error LIKE '` + callCutOff + `%' OR ` + isUnleasedSQL + ` THEN 'cut_off'
 		WHEN error LIKE '` + leftCall + `%' THEN 'running'
 		WHEN error = '` + topicDropped + `' THEN 'topic_dropped'
 		WHEN error = '` + waitsForTopic + `' OR reason = 'topic' AND error LIKE '%` + waitsForTopic + `' THEN 'topic'
 		WHEN error_class = '' AND error LIKE '` + waitsForDestination + `%` + beforeError + `%' THEN 'outage'
-		WHEN error_class = '' AND error LIKE '` + waitsFor + `%' THEN 'turn'
-		WHEN error_class = '' AND reason IN ('turn', 'outage') AND error LIKE '` + givingUp + `%` + waitsFor + `%' THEN reason
+		WHEN error_class = '' AND error LIKE '` + waitsForDestination + `%' THEN 'turn'
+		WHEN error_class = '' AND error LIKE '` + waitsForTurn + `%' THEN 'turn'
+		WHEN error_class = '' AND reason IN ('turn', 'outage') AND error LIKE '` + givingUp + `%waits for %' THEN reason
 		WHEN error LIKE '%` + partlyCommitted + `%' THEN 'incomplete'
 		WHEN error LIKE '%` + NoFunction + `%' THEN 'no_function'
 		WHEN error_class = '' AND error LIKE '%` + snoozed + `%' THEN 'snoozed'
@@ -35,8 +36,8 @@ const (
 	// IsFaultSQL is true if the error tells of a fault, and not only of what the message waits for.
 	IsFaultSQL = `(error <> '' AND (` + ReasonSQL + ` NOT IN ('running', 'succeeded', 'cut_off', 'undecided', 'turn', 'outage') OR ` + isUnleasedSQL + `))`
 
-	// TokenSQL is the token of the row's running call, or NULL. An older relay may have replaced the error since, even by
-	// that of its own running call.
+	// TokenSQL is the token of the row's running call, or NULL unless the error contains it. An older relay may have
+	// replaced the error since, even by that of its own running call.
 	TokenSQL = `(CASE WHEN replace(error, call_token, '') <> error THEN call_token END)`
 	// SameCallSQL is true if the row has the same left call as the row p of an outer query.
 	SameCallSQL = `error = p.error`
@@ -56,7 +57,7 @@ func (r *Row) Targets() []any {
 // Text returns the error for people.
 func (r *Row) Text() string { return Unescape(r.Error) }
 
-// Read returns the row's facts. Its Reason must come from ReasonSQL.
+// Read returns the row's facts.
 func (r *Row) Read() waits.Facts {
 	return waits.Facts{Wait: r.Wait(), GiveUp: r.giveUp(), Begun: r.Begun}
 }
@@ -89,7 +90,7 @@ func releasedWait(reason waits.Reason, text string) waits.Wait {
 	return w
 }
 
-// giveUp needs the column if the error is that of a left call, or was cut off. Beside any other error, the column is outdated.
+// giveUp needs the column if the error is that of a left call, or was cut off. Otherwise the column may be outdated.
 func (r *Row) giveUp() *string {
 	rest, isGivingUp := strings.CutPrefix(r.Error, givingUp)
 	if isGivingUp {
@@ -98,7 +99,7 @@ func (r *Row) giveUp() *string {
 			return &first
 		}
 	}
-	if isGivingUp || r.Reason.IsLeftCall() {
+	if isGivingUp || (r.Reason.IsLeftCall() && strings.HasSuffix(r.Error, thenGivingUp)) {
 		return r.GiveUp
 	}
 	return nil

@@ -3,6 +3,7 @@ package errortext
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/postrider/postrider/internal/storage/waits"
@@ -20,10 +21,9 @@ const (
 	// unleasedCall is from version 0.6.0, whose calls hold no lease. The relay's quoted name follows.
 	unleasedCall = "its handler was still running when relay "
 
-	waitsFor     = "waits for "
-	waitsForTurn = waitsFor + "its turn"
+	waitsForTurn = "waits for its turn"
 	// waitsForDestination is followed by a name, and then by isSlow, or by beforeError and an error.
-	waitsForDestination = waitsFor + "destination "
+	waitsForDestination = "waits for destination "
 
 	waitsForTopic = "waiting for a relay of this route that takes the topic"
 	topicDropped  = "no relay of this route takes the topic any more: add the topic and retry, or discard"
@@ -34,8 +34,10 @@ const (
 
 // These continue one.
 const (
-	callRunning  = leftCall + "continued in relay %q"
-	ofHandover   = " (handover %s after %d crashes)"
+	callRunning = leftCall + "continued in relay %q"
+	ofHandover  = " (handover %s after %d crashes)"
+	// thenGivingUp ends the sentence of a left call. 0.8.0 never writes it, so it shows that give_up_error is up to date.
+	thenGivingUp = "; its give-up function is next"
 	inBacklog    = " in a large backlog"
 	amongRefused = " among refused messages; the destination's last error: "
 	isSlow       = ", which is slow"
@@ -89,20 +91,22 @@ func turnSentence(destination, lastError string) string {
 // sentence, and within the quotes of givingUp the text still means the same.
 const escapedSpace = `\x20`
 
-// SQLite's LIKE ignores case, so these do too.
 var (
-	openings = anyOf(`^`, leftCall, unleasedCall, waitsFor, waitsForTopic, topicDropped, givingUp)
-	phrases  = anyOf(``, snoozed, partlyCommitted, NoFunction)
-	// escaped finds the beginning of each of them after escapeSpace.
-	escaped = regexp.MustCompile(`(?i)its\\x20(?:shard was|handler was|give-up)|waits\\x20for |waiting\\x20for a relay|no\\x20relay of|` +
-		`snoozed\\x20for |a\\x20retry will|the\\x20handler has no`)
+	allOpenings = []string{leftCall, unleasedCall, waitsForTurn, waitsForDestination, waitsForTopic, topicDropped, givingUp}
+	allPhrases  = []string{snoozed, partlyCommitted, NoFunction}
+
+	openings = anyOf(`^`, allOpenings, regexp.QuoteMeta)
+	phrases  = anyOf(``, allPhrases, regexp.QuoteMeta)
+	escaped  = anyOf(``, slices.Concat(allOpenings, allPhrases), func(text string) string { return regexp.QuoteMeta(escapeSpace(text)) })
 )
 
-func anyOf(anchor string, texts ...string) *regexp.Regexp {
-	for i := range texts {
-		texts[i] = regexp.QuoteMeta(texts[i])
+// anyOf returns an expression that finds the pattern of any of the texts. It ignores case, as SQLite's LIKE does.
+func anyOf(anchor string, texts []string, pattern func(string) string) *regexp.Regexp {
+	var patterns []string
+	for _, text := range texts {
+		patterns = append(patterns, pattern(text))
 	}
-	return regexp.MustCompile(`(?i)` + anchor + `(?:` + strings.Join(texts, "|") + `)`)
+	return regexp.MustCompile(`(?i)` + anchor + `(?:` + strings.Join(patterns, "|") + `)`)
 }
 
 func escapeSpace(text string) string { return strings.Replace(text, " ", escapedSpace, 1) }

@@ -10,7 +10,7 @@ import (
 // Row has the columns of a parked message that hold its error and its facts. An empty For or Token is stored as NULL.
 type Row struct {
 	Error   string
-	Reason  waits.Reason
+	Reason  waits.Reason // when it is read, from ReasonSQL and not from the bare column
 	For     string
 	Token   string
 	Crashes int
@@ -32,14 +32,11 @@ const SetNoWaitSQL = `error = CASE WHEN error LIKE '` + givingUp + `%' THEN erro
 // of the destination.
 func Write(f waits.Facts, err string) Row {
 	w := f.Wait
-	if w.Reason == waits.Undecided && f.GiveUp != nil {
-		// The error must tell 0.8.0 of the give-up, so it quotes the handler. An erasure would keep that of a left call.
-		w, err = waits.Wait{}, callUndecided
-	}
 	row := Row{Reason: w.Reason, For: w.For, Token: w.Call.Token, Crashes: w.Call.Crashes, GiveUp: f.GiveUp, Begun: f.Begun}
 	row.Error = sentence(w, err)
 	switch {
-	case w.Reason.IsLeftCall(): // 0.8.0 knows its lease only by the beginning of the error
+	case f.GiveUp != nil && w.Reason.IsLeftCall(): // 0.8.0 knows its lease by the beginning, and an erasure keeps the text
+		row.Error += thenGivingUp
 	case f.GiveUp != nil:
 		row.Error = givingUpAfter(*f.GiveUp, row.Error)
 	case hasNoSentence(w.Reason):
@@ -74,7 +71,7 @@ func withOnlyPhraseOf(reason waits.Reason, text string) string {
 		return escapeSpace(found)
 	})
 	switch {
-	case strings.Contains(text, own):
+	case own == "" || strings.Contains(text, own):
 		return text
 	case reason == waits.Snoozed:
 		return text + " (" + snoozed + "a while)"

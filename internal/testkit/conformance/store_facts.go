@@ -81,8 +81,8 @@ func (r *storeRig[Tx]) testFacts() {
 		})
 		for i, d := range got {
 			want := factsOf(i)
-			if giveUp != nil && (want.Wait.Reason == waits.Undecided || want.Wait.Reason == waits.TopicDropped) {
-				want.Wait = d.Wait // the first counts as none, and the second never comes again
+			if giveUp != nil && want.Wait.Reason == waits.TopicDropped {
+				want.Wait = d.Wait // a failed message has no give-up
 			}
 			if diff := cmp.Diff(want, d.Facts); diff != "" {
 				r.tb.Errorf("round %d (-want +got):\n%s", round, diff)

@@ -74,7 +74,7 @@ func (p *publisher) decideGiveUp(m *message) answer {
 
 // leadsToGiveUp reports whether an outcome has spent the handler's attempt, and leaves the next one to the give-up function.
 func (a *attempt) leadsToGiveUp(r route, m *message, o storage.Outcome) bool {
-	return !a.isGiveUp() && r.givesUp(m.event()) && a.answer.costs() && o.State == outbox.StateRetrying && o.Attempts == a.told.Number
+	return !a.isGiveUp() && r.givesUp(m.event()) && a.answer.costs() && o.GiveUp != nil && o.Attempts == a.told.Number
 }
 
 // noteEnding records an outcome that leaves a message failed or expired. It needs the world's mutex.
