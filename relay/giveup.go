@@ -8,6 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // A message whose handler has a give-up function neither fails nor expires at first. It gets one more attempt, which calls
@@ -75,24 +76,32 @@ func (w *worker) giveUp(it *item, o storage.Outcome) {
 	}
 	// The message stays in flight, or it would wait for room behind a backlog. Unlike in recordKept, its key's line does
 	// not learn of the row: the followers wait as behind a running call, and need not be parked.
+	next := nextGiveUp{it, w.r.flowOf(it)}
 	o.Kept = true
 	it.complete(&o)
 	it.parked()
 	it.delivery.Attempts = o.Attempts
 	it.failure = &contract.Failure{State: outbox.StateFailed, Error: o.Error}
-	w.ledger.addGiveUp(&o, it)
+	w.ledger.addGiveUp(&o, next)
 	if over := w.trials.end(it); over != nil {
 		w.ledger.closeAfterCommit(over)
 	}
 }
 
-// queueGiveUp lets a message wait for its give-up function, once giveUp's outcome is committed. Requires route.mu.
-func (w *worker) queueGiveUp(it *item) {
+// nextGiveUp is a message that waits for the commit of giveUp's outcome. It then goes to the front of the flow of its
+// handler's attempt, so that flow cannot fail messages faster than they are given up.
+type nextGiveUp struct {
+	item *item
+	flow schedule.Flow
+}
+
+// queueGiveUp lets a message wait for the call of its give-up function. Requires route.mu.
+func (w *worker) queueGiveUp(next nextGiveUp) {
 	if w.isEnding() {
 		return // the next lease has it
 	}
-	w.spill.noteReturned(it) // only a watch notices the discard of a parked message
-	w.queueFor(&it.delivery.Message).requeue([]*item{it})
+	w.spill.noteReturned(next.item) // only a watch notices the discard of a parked message
+	w.queueFor(&next.item.delivery.Message).requeueTo(next.flow, next.item)
 }
 
 // failWithoutGiveUp fails a message whose give-up function is next, in a worker that lacks it. The handler must not run
