@@ -80,7 +80,7 @@ func (w *worker) giveUp(it *item, o storage.Outcome) {
 	o.Kept = true
 	it.complete(&o)
 	it.parked()
-	it.delivery.Attempts = o.Attempts
+	it.delivery.Attempts, it.delivery.Begun = o.Attempts, true
 	it.failure = &contract.Failure{State: outbox.StateFailed, Error: o.Error}
 	w.ledger.addGiveUp(&o, next)
 	if over := w.trials.end(it); over != nil {
@@ -97,11 +97,14 @@ type nextGiveUp struct {
 
 // queueGiveUp lets a message wait for the call of its give-up function. Requires route.mu.
 func (w *worker) queueGiveUp(next nextGiveUp) {
-	if w.isEnding() {
-		return // the next lease has it
+	it := next.item
+	if w.isEnding() || w.dropIfDiscarded(it) { // after an end, the next lease has it
+		return
 	}
-	w.spill.noteReturned(next.item) // only a watch notices the discard of a parked message
-	w.queueFor(&next.item.delivery.Message).requeueTo(next.flow, next.item)
+	w.spill.noteReturned(it) // only a watch notices the discard of a parked message
+	if !w.awaitsTrial(it) {
+		w.queueFor(&it.delivery.Message).requeueTo(next.flow, it)
+	}
 }
 
 // failWithoutGiveUp fails a message whose give-up function is next, in a worker that lacks it. The handler must not run

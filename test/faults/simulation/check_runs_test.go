@@ -83,7 +83,7 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 // mustBeSuperseded reports whether the store had told a relay of a newer run before the run's first attempt. After
 // a fault, any run may have begun.
 //
-// Guarantee 15: "it is the first run of its topic after a crash".
+// Guarantee 15: "the first run of its topic after a crash".
 func (c *checker) mustBeSuperseded(route int, m *message, first *attempt) bool {
 	if len(m.on[route].actions) > 0 || c.faults(first.from) > 0 {
 		return false
