@@ -92,7 +92,7 @@ func (lateContext) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndDa
 
 func TestStatusKeepsTheFiguresReadBeforeItsDeadline(t *testing.T) {
 	t.Parallel()
-	ctx := lateContext{context.Background(), make(chan struct{}), "e.error, e.changed_at"}
+	ctx := lateContext{context.Background(), make(chan struct{}), "e.error, e.reason, e.changed_at"}
 	status, err := postgres.NewAdmin(relayPool(t, ctx), "").Status(ctx, admin.StatusOptions{})
 	if err != nil {
 		t.Fatal(err)
