@@ -139,7 +139,7 @@ operator
   member: SELECT, UPDATE (erased_at)
   messages: SELECT
   meta: SELECT
-  parked: SELECT, INSERT every, UPDATE (state closes due_at attempts error changed_at key expires content_type headers payload error_class history), DELETE, LOCK
+  parked: SELECT, INSERT every, UPDATE (state closes due_at attempts error changed_at key expires content_type headers payload error_class history reason waits_for call_token call_crashes give_up_error), DELETE, LOCK
   parked_arrival_seq: SELECT, nextval
   receipt: SELECT, DELETE, LOCK
   retention: SELECT, INSERT every, UPDATE (coverage)
