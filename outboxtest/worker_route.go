@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -222,7 +223,7 @@ func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
 		p.state, p.due = retrying, r.worker.elapsed+backoff(r.Retry, p.attempts)
 		return
 	case r.mayGiveUp(p) && !contract.IsIncomplete(err):
-		p.state, p.failure = retrying, contract.NewFailure(own)
+		p.state, p.failure = retrying, contract.NewFailure(clean.ErrorText(own))
 		return
 	case p.failure != nil:
 		err = fmt.Errorf("route %s: %w", r.Name, p.failure.Followed(own))

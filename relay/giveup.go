@@ -45,7 +45,7 @@ func (r *route) takeFailure(d *storage.Delivery) *contract.Failure {
 	}
 	switch {
 	case d.GiveUp != nil:
-		return &contract.Failure{State: outbox.StateFailed, Error: *d.GiveUp}
+		return contract.NewFailure(*d.GiveUp)
 	case isExpired:
 		return contract.NewExpiry()
 	}
@@ -81,11 +81,9 @@ func (w *worker) giveUp(it *item, o storage.Outcome) {
 	it.complete(&o)
 	it.parked()
 	it.delivery.Attempts, it.delivery.Begun = o.Attempts, true
-	it.failure = &contract.Failure{State: outbox.StateFailed, Error: o.Error}
+	it.failure = contract.NewFailure(o.Error)
 	w.ledger.addGiveUp(&o, next)
-	if over := w.trials.end(it); over != nil {
-		w.ledger.closeAfterCommit(over)
-	}
+	w.endTrial(it)
 }
 
 // nextGiveUp is a message that waits for the commit of giveUp's outcome. It then goes to the front of the flow of its

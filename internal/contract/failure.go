@@ -17,9 +17,9 @@ type Failure struct {
 	reached atomic.Bool
 }
 
-// NewFailure returns the Failure of a message whose last error is err.
-func NewFailure(err error) *Failure {
-	return &Failure{State: outbox.StateFailed, Error: clean.ErrorText(err)}
+// NewFailure returns the Failure of a message whose last error, as stored, is lastError.
+func NewFailure(lastError string) *Failure {
+	return &Failure{State: outbox.StateFailed, Error: lastError}
 }
 
 // NewExpiry returns the Failure of a message that has expired.

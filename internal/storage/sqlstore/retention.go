@@ -19,7 +19,7 @@ const (
 	WHERE m.expires > {now} AND NOT EXISTS (SELECT 1 FROM postrider_cursor AS c WHERE c.route = r.value AND c.shard = ?)`
 	// parkedNeedsSQL lists messages whose parked rows have not ended, or are not old. They must survive the
 	// removal of their route, and be verifiable after they are sent. ?4 is the retention, and ?5 that of
-	// failed messages, which ?6 keeps for ever. So does a dropped topic.
+	// failed messages, which ?6 keeps forever. So does a dropped topic.
 	parkedNeedsSQL = `SELECT p.seq FROM postrider_cursor AS c {sqlite}CROSS JOIN postrider_parked AS p ON p.seq > ?2 AND p.seq <= ?3
 	{mysql}STRAIGHT_JOIN {log} AS l ON l.seq > ?2 AND l.seq <= ?3 STRAIGHT_JOIN postrider_parked AS p {index PRIMARY} ON p.seq = l.seq{end}
 	WHERE c.shard = ?1 AND p.route = c.route AND p.shard = ?1 AND CASE WHEN p.state = 'failed' THEN p.closes OR ?6 OR p.changed_at > {now} - ?5
