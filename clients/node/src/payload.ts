@@ -2,6 +2,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
+import { dataOf, declaredNames, described, guarded, isCloudEvent } from './cloud-event.js';
+import { hasAllFields, Watch } from './dropped-fields.js';
 import { changedIntegers, isChangedInteger, type LongNumber, longNumbers } from './long-numbers.js';
 import { isStackOverflow, json, refuse } from './message.js';
 
@@ -36,6 +38,7 @@ export const isSchema = (value: unknown): value is StandardSchema =>
   typeof (value as Partial<StandardSchema> | undefined)?.['~standard']?.validate === 'function';
 
 const maxIssues = 3;
+const maxDropped = 10;
 /** Limits the work for a schema that reports one issue at a time. */
 const maxOffers = 10;
 /** Limits the warnings for an object whose keys are data. */
@@ -48,6 +51,10 @@ const wouldChange =
 const arrivesAsString =
   'arrives as a string, because the integer is too large for a number, and + would join texts: ' +
   'give the topic a schema that converts it, as z.coerce.bigint() does';
+const wouldBeSent =
+  'which the message would still contain: pass only the declared fields, or declare the others. ' +
+  'To send any field, use a schema that keeps unknown ones, such as z.looseObject';
+const forWholeEvent = 'for the whole event, use a schema such as z.object({ specversion: z.string(), data: Order })';
 
 export class Codec {
   private readonly warnedFields = new Set<string>();
@@ -63,20 +70,40 @@ export class Codec {
     const root = `cannot ${action} ${this.subject}: data`;
     const text = json(data, root, 'refuse');
     if (typeof data === 'string' && isJsonDocument(data)) refuse(`${root} is JSON text already: pass the value itself`);
-    if (!this.schema) return text;
-    const finish = ({ issues }: Validated<unknown>): string => {
-      if (!issues) return text;
+    const { schema } = this;
+    if (!schema) return text;
+    const input: unknown = JSON.parse(text);
+    return after(this.validate(schema, input), (result) => {
+      const { issues } = result;
+      if (!issues)
+        return hasAllFields(result.value, input) ? text : this.refuseDropped(schema, text, result.value, action);
       const hasDate = issues.some((issue) => types.isDate(valueAt(data, pathOf(issue))));
       const advice = hasDate ? '; a Date is written as a string, so the schema must accept that' : '';
       return refuse(`cannot ${action} ${this.subject}: ${describe(issues)}${advice}`);
-    };
-    const result = this.validate(this.schema, JSON.parse(text));
-    return 'then' in result ? result.then(finish) : finish(result);
+    });
   }
 
-  async decode(payload: Uint8Array | string): Promise<unknown> {
+  /** The message stores the input, so a field that no handler sees would still leave through every route. */
+  private refuseDropped(
+    schema: StandardSchema,
+    text: string,
+    output: unknown,
+    action: string,
+  ): string | Promise<string> {
+    const input: unknown = JSON.parse(text);
+    const watch = new Watch(input, output);
+    return after(this.validate(schema, input), (result) => {
+      const dropped = result.issues ? [] : watch.dropped(result.value);
+      if (dropped.length === 0) return text;
+      const fields = dropped.slice(0, maxDropped).join(', ') + (dropped.length > maxDropped ? ' and more' : '');
+      return refuse(`cannot ${action} ${this.subject}: the schema drops ${fields}, ${wouldBeSent}`);
+    });
+  }
+
+  async decode(payload: Uint8Array | string, contentType?: string): Promise<unknown> {
     if (typeof payload !== 'string' && !isUtf8(payload)) throw this.undecodable('the payload is not UTF-8');
     const text = typeof payload === 'string' ? payload : utf8.decode(payload);
+    if (isCloudEvent(contentType)) return this.decodeEvent(text);
     const data = this.parse(text);
     if (!this.schema) return this.withExactIntegers(text, data);
     const long = longNumbers(text, data);
@@ -84,6 +111,22 @@ export class Codec {
     if (long.length > 0) result = await this.offerDigits(this.schema, text, long, result);
     if (result.issues) throw this.undecodable(describe(result.issues));
     return result.value;
+  }
+
+  private async decodeEvent(text: string): Promise<unknown> {
+    const { schema } = this;
+    const event = { ...(this.parse(text) as object) };
+    const names = schema && (await declaredNames(event, (probe) => schema['~standard'].validate(probe)));
+    const part = names ? described(names, event) : 'data';
+    if (part === 'event') return this.decode(text);
+    if (part === 'either')
+      throw this.undecodable(`the schema could describe the CloudEvent or its data: ${forWholeEvent}`);
+    const payload = dataOf(event, text);
+    if (payload === undefined)
+      throw this.undecodable('the payload is a CloudEvent without data: if its route has dataref, remove that');
+    const data = await this.decode(payload);
+    if (schema) return data;
+    return guarded(data, () => this.undecodable(`this is the event's data already, so omit .data; ${forWholeEvent}`));
   }
 
   private withExactIntegers(text: string, data: unknown): unknown {
@@ -196,6 +239,12 @@ export class Codec {
     return new Error(`postrider: cannot decode a message of ${this.subject}: ${problem}`);
   }
 }
+
+/** Returns a promise only if the schema has returned one. */
+const after = (
+  result: Validated<unknown> | Promise<Validated<unknown>>,
+  next: (result: Validated<unknown>) => string | Promise<string>,
+): string | Promise<string> => ('then' in result ? result.then(next) : next(result));
 
 /** PostgreSQL refuses such a string as encoded twice, which would end the transaction. */
 function isJsonDocument(text: string): boolean {

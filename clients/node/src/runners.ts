@@ -2,7 +2,7 @@
 
 import { type CronOptions, scheduleOf } from './cron.js';
 import { has, type Options } from './drivers.js';
-import { everyEvent } from './events.js';
+import { everyEvent, ignoreOption, ignores, takes } from './events.js';
 import { checkGiveUp, type HandlerOptions } from './handler-options.js';
 import { type Attempt, column, type Failure, type Incoming, type Message, refuse } from './message.js';
 import { type Handler, type Part, partOf, type Runner, TypedRunner } from './typed-handler.js';
@@ -39,7 +39,23 @@ export function runnersOf(handlers: readonly AnyHandler<never>[]): Runner[] {
       runners.push(new TypedRunner(handler.name, parts as [Part]));
     }
   }
+  const problems = runners.flatMap((runner) => unservedTypes(runner, runners));
+  if (problems.length > 0) refuse(problems.join('\n'));
   return runners;
+}
+
+/** A type that another handler takes is in the topic, so each key of this handler would stop at it. */
+function unservedTypes({ name, topics, schema, events }: Runner, all: Runner[]): string[] {
+  const neighbours = all.filter((other) => (other.schema || 'postrider') === (schema || 'postrider'));
+  const known = neighbours.flatMap((other) => other.events?.taken ?? []);
+  const unserved = known.filter((event) => !takes(events, event) && !ignores(events, event));
+  return topics.flatMap((topic) => {
+    const types = new Set(unserved.filter((event) => event.topic === topic).map(({ type }) => JSON.stringify(type)));
+    if (types.size === 0) return [];
+    const list = [...types].join(', ');
+    const option = ignoreOption.replace('TYPE', () => list);
+    return `handler ${name} would stop at each message of topic ${topic} with a type that only other handlers take (${list}): give it a function for each, or add ${option}`;
+  });
 }
 
 function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {

@@ -42,7 +42,8 @@ type ScheduleOptions = EnqueueOptions & Pick<NewTimer, 'notBefore' | 'latest'>;
 interface TypedOptions<GiveUp> extends HandlerOptions, CronOptions {
   /**
    * Types of this topic that the handler does not need: '' is messages without a type, and '*' is all other types.
-   * A message that has no function and is not ignored waits, with its key, and later fails.
+   * A worker does not start if one of its handlers has a function for a type that another neither takes nor ignores.
+   * A message of a type that the worker does not know waits, with its key, and later fails.
    */
   ignore?: readonly string[];
   /**
@@ -88,8 +89,11 @@ export interface Topic<Input, Data = Parsed<Input>> {
    * message is never sent. False means that the timer has fired, or was never scheduled.
    */
   cancel(tx: Transaction, key: NonNullable<Key>): Promise<boolean>;
-  /** Returns the data of a message from a broker or a webhook. Rejects for bad data, and for another topic or type. */
-  decode(message: { topic?: string; type?: string; payload: Uint8Array | string }): Promise<Data>;
+  /**
+   * Returns the data of a message from a broker or a webhook, also if it is inside a structured CloudEvent.
+   * Rejects for bad data, and for another topic or type.
+   */
+  decode(message: { topic?: string; type?: string; contentType?: string; payload: Uint8Array | string }): Promise<Data>;
   /** Returns a handler whose changes through `tx` commit once for each message. By default `tx` is a client of pg. */
   handle<Tx extends Transaction = PgClient>(
     name: string,
@@ -114,6 +118,7 @@ export interface Topic<Input, Data = Parsed<Input>> {
 export function topic<Data>(name: string, options?: TopicOptions): Topic<Data>;
 /**
  * Declares a topic whose payloads a Standard Schema checks, when they are enqueued and when they arrive.
+ * Enqueueing refuses a field that the schema drops.
  *
  * Go writes `null` for an empty slice or map, and Go and Python for an optional field without a value. Where the
  * schema refuses that `null`, it gets `[]`, `undefined` or `{}` instead. `z.coerce` turns `null` into a value, so
@@ -246,7 +251,7 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
         );
       }
       const given = message.type ?? '';
-      if (given === type) return codec.decode(message.payload);
+      if (given === type) return codec.decode(message.payload, message.contentType);
       throw new Error(
         `postrider: ${subject} cannot decode a message of type "${given}": choose the event by message.type`,
       );

@@ -146,10 +146,10 @@ export class TypedRunner implements Runner {
   private async decode(batch: readonly Incoming[], call: RunningCall): Promise<Run[]> {
     const runs: Run[] = [];
     for (const { message, attempt, failure } of batch) {
-      const { id, topic, key, type, headers, payload } = message;
+      const { id, topic, key, type, headers, payload, contentType } = message;
       const part = this.partFor(topic, type) as Part;
       const received = {
-        data: await part.codec.decode(payload),
+        data: await part.codec.decode(payload, contentType),
         id,
         topic,
         key,
@@ -183,7 +183,9 @@ function mergedOptions(name: string, parts: Part[]): Part['options'] {
   for (const [option, value] of parts.flatMap((part) => Object.entries(part.options))) {
     if (value === undefined) continue;
     if (option in merged && !isDeepStrictEqual(merged[option], value))
-      refuse(`handler ${name} has two values of ${option}: its events share one route, so set it once`);
+      refuse(
+        `handler ${name} has two values of ${option}: its events share one route, so set it once, or use two names`,
+      );
     merged[option] = value;
   }
   return merged;

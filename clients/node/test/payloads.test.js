@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { topic, work } from 'postrider';
+import { drain } from 'postrider/testing';
 import { z } from 'zod';
 
 const Order = z.object({ id: z.string(), lines: z.array(z.object({ cents: z.int() })) });
@@ -49,6 +50,89 @@ describe('typed topics', () => {
     await assert.rejects(plain.enqueueMany(tx, broken), /the iterable has failed/);
     await assert.rejects(plain.enqueue(tx, 'k', {}, { delay: 1 }), /no option delay/);
     await assert.rejects(plain.enqueue(tx, undefined, {}), /topic orders: the key is undefined.* null/);
+  });
+
+  test('a field that the schema drops is refused, and one that it renames, converts or passes on is not', async () => {
+    const tx = { escapeLiteral() {}, query: () => assert.fail('a statement was sent') };
+    const User = z.object({ id: z.string() });
+    const Renamed = User.transform(({ id }) => ({ userId: id }));
+    const row = { id: 'a', resetToken: 'secret' };
+    for (const [schema, data, field] of [
+      [User, row, 'data.resetToken'],
+      [User, { id: 'a', resetToken: null, constructor: 1 }, 'data.resetToken, data.constructor'],
+      [User.refine(async () => true), row, 'data.resetToken'],
+      [Renamed, row, 'data.resetToken'],
+      [z.object({ users: z.array(User) }), { users: [{ id: 'b' }, row] }, 'data.users[1].resetToken'],
+      [z.object({ user: User }).transform(({ user }) => [user]), { user: row }, 'data.user.resetToken'],
+      [z.object({ user: z.object({}) }), { user: { resetToken: 'secret' } }, 'data.user.resetToken'],
+      [z.union([z.object({ name: z.string() }), User]), row, 'data.resetToken'],
+      [User, { id: 'a', login: row }, 'data.login'],
+    ]) {
+      const users = topic('users', schema);
+      const refusal = says(new RegExp(`topic users: the schema drops ${RegExp.escape(field)}, `));
+      await assert.rejects(users.enqueue(tx, 'k', data), refusal);
+      await assert.rejects(users.enqueueMany(tx, [{ key: 'k', data }]), refusal);
+      await assert.rejects(users.schedule(tx, 'k', data, { notBefore: new Date() }), refusal);
+    }
+    const hide = (value) => () => value;
+    for (const [schema, data] of [
+      [User, { id: 'a', resetToken: undefined }],
+      [Renamed, { id: 'a' }],
+      [Renamed.refine(async () => true), { id: 'a' }],
+      [User.loose(), row],
+      [z.record(z.string(), z.string()).transform((all) => new Map(Object.entries(all))), row],
+      [z.object({ user: z.unknown() }).transform(({ user }) => ({ owner: user })), { user: row }],
+      [z.object({ user: z.any().refine(({ id }) => id) }).transform(({ user }) => [user]), { user: row }],
+      [z.object({ user: z.unknown().transform(hide) }), { user: row }],
+      [z.array(z.unknown()).transform((all) => new Set(all)), [row]],
+      [z.array(User).transform((all) => all.slice(1)), [{ id: 'a' }, { id: 'b' }]],
+      [z.preprocess(({ user_id }) => ({ id: user_id }), User), { user_id: 'a' }],
+      [z.preprocess((value) => structuredClone(value), Renamed), { id: 'a' }],
+    ]) await assert.rejects(topic('users', schema).enqueue(tx, 'k', data), /a statement was sent/);
+  });
+
+  test('a topic decodes the data of a structured CloudEvent, unless its schema is for the event', async () => {
+    const decode = (schema, members) => topic('orders', schema).decode({
+      contentType: 'Application/CloudEvents+JSON; charset=utf-8',
+      payload: `{"specversion":"1.0","id":"event","source":"/shop","type":"orders",${members}}`,
+    });
+    const [plain, nested] = ['"data":{"id":"7"}', '"data":{"id":"7","user":"ann","data":{"id":"8"}}'];
+    const Id = z.object({ id: z.string() });
+    const [Event, Note] = [Id.extend({ data: Id }), z.object({ user: z.string(), data: Id.optional() })];
+    for (const [schema, members, data] of [
+      [Id, plain, { id: '7' }],
+      [undefined, plain, { id: '7' }],
+      [undefined, nested, { id: '7', user: 'ann', data: { id: '8' } }],
+      [Id.loose(), plain, { id: '7' }],
+      [z.record(z.string(), z.string()), plain, { id: '7' }],
+      [z.array(z.coerce.bigint()), '"data":[9007199254740993]', [9007199254740993n]],
+      [Id, '"data_base64":"eyJpZCI6IjcifQ=="', { id: '7' }],
+      [Note, nested, { user: 'ann', data: { id: '8' } }],
+      [Event, plain, { id: 'event', data: { id: '7' } }],
+      [z.preprocess((event) => event.data, Id), plain, { id: '7' }],
+      [z.object({ specversion: z.string(), data: Id }), nested, { specversion: '1.0', data: { id: '7' } }],
+    ]) assert.deepEqual(await decode(schema, members), data);
+    await assert.rejects(decode(Event, nested), /specversion: z\.string/);
+    await assert.rejects(decode(Note, '"data":{"user":"ann"}'), /specversion: z\.string/);
+    await assert.rejects(decode(Id, '"dataref":"s3://shop/7"'), /without data/);
+    const withoutSchema = await decode(undefined, plain);
+    assert.throws(() => withoutSchema.data, /the event's data already/);
+  });
+
+  test('a handler must take or ignore each type that its worker handles', async () => {
+    const applied = topic('credit', { type: 'credit.apply' });
+    const failed = applied.event('credit.failed');
+    const start = (handlers) => work({ databaseUrl: 'postgres://unused', binary: './missing', handlers, log() {} });
+    const handler = (event, name, ignore) => event.handleWithoutTx(name, () => {}, { ignore });
+    const split = [handler(applied, 'apply'), handler(failed, 'undo')];
+    const refusal = /handler apply .*ignore: \["credit.failed"\][^]*handler undo .*ignore: \["credit.apply"\]/;
+    await assert.rejects(start(split), refusal);
+    await assert.rejects(drain({}, split), refusal);
+    const right = [
+      handler(applied, 'apply', ['credit.failed', 'credit.obsolete']), handler(failed, 'undo', ['*']),
+      handler(applied, 'both'), handler(failed, 'both'), handler(topic('other'), 'other'),
+    ];
+    await assert.rejects(start(right), /missing/);
   });
 
   test('decode takes only its own type, and ignores unknown fields', async () => {
