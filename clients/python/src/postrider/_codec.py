@@ -7,9 +7,9 @@ from contextlib import suppress
 from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
 from enum import Enum, Flag
 from types import NoneType, UnionType
-from typing import Annotated, Any, Literal, NoReturn, Union, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Literal, Never, NoExtraItems, NoReturn, Union, get_args, get_origin, get_type_hints
 
-from . import _plain, _pydantic, _round_trip, _shapes
+from . import _cloud_event, _plain, _pydantic, _round_trip, _shapes
 from ._invalid import Invalid, Missing, TooDeep
 from ._shapes import Shape
 
@@ -56,15 +56,20 @@ class Codec:
         _round_trip.check_same(value, read)
         return payload
 
-    def decode(self, payload: bytes) -> Any:
+    def decode(self, payload: bytes, content_type: str = "") -> Any:
         try:
-            try:
-                document = json.loads(payload, parse_float=self.parse_float, parse_constant=_refuse_constant)
-            except ValueError:
-                raise Invalid("is not JSON") from None
+            document = self.parse(payload)
+            if _cloud_event.is_cloud_event(content_type):
+                document = _cloud_event.part_for(self.shape, document, self.parse)
             return self.shape.decode(document)
         except RecursionError:
             raise TooDeep from None
+
+    def parse(self, payload: bytes) -> Any:
+        try:
+            return json.loads(payload, parse_float=self.parse_float, parse_constant=_refuse_constant)
+        except ValueError:
+            raise Invalid("is not JSON") from None
 
 
 def _refuse_constant(name: str) -> NoReturn:
@@ -171,6 +176,8 @@ class _Compiler:
             is_required = "Required" in qualifiers or name in kind.__required_keys__
             shape = self.shape(hint, f"{kind.__name__}.{name}")
             record.fields[name] = _shapes.Field(shape, is_required and "NotRequired" not in qualifiers)
+        if (extra := _extra_items(kind)) not in (Never, NoReturn):
+            record.extra = _shapes.Dictionary(self.shape(extra, f"extra_items of {kind.__name__}"))
         self.open_aliases = outer_aliases
         return record
 
@@ -188,11 +195,22 @@ def _unqualified(annotation: Any) -> tuple[Any, list[str]]:
         annotation = get_args(annotation)[0]
 
 
-def _hints(kind: type) -> dict[str, Any]:
+def _extra_items(kind: Any) -> Any:
+    """Return the type of a TypedDict's other items, which it may inherit, or Never."""
+    declared = getattr(kind, "__extra_items__", NoExtraItems)
+    if declared is not NoExtraItems:
+        holder = type("Holder", (), {"__annotations__": {"extra": declared}, "__module__": kind.__module__})
+        return _unqualified(_hints(kind, holder)["extra"])[0]
+    bases = () if getattr(kind, "__closed__", False) else getattr(kind, "__orig_bases__", ())
+    return next((extra for extra in map(_extra_items, bases) if extra is not Never), Never)
+
+
+def _hints(kind: type, holder: type | None = None) -> dict[str, Any]:
+    """Resolve the annotations of the class, or those of `holder` in the class's scope."""
     # A class may refer to itself and to its inner classes, also if it is defined in a function.
     classes = {name: value for name, value in vars(kind).items() if isinstance(value, type)}
     try:
-        return get_type_hints(kind, localns={**classes, kind.__name__: kind}, include_extras=True)
+        return get_type_hints(holder or kind, localns={**classes, kind.__name__: kind}, include_extras=True)
     except NameError as error:
         raise TypeError(
             f"cannot resolve the annotations of {kind.__name__}: {error}. "

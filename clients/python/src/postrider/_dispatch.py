@@ -16,6 +16,7 @@ Step = tuple[Callable[..., Any], Received | list[Received]]
 IGNORE_OPTION = "the option ignore=[TYPE]"
 
 _OTHER_TYPES = "*"
+_quote = partial(json.dumps, ensure_ascii=False)
 
 
 class NoFunctionError(ValueError):
@@ -96,8 +97,10 @@ class Typed:
         return self.by_event.get(_event_of(message), self.for_any_type)
 
     def ignores(self, message: Received) -> bool:
-        is_listed = _event_of(message) in self.ignored or (message.topic, _OTHER_TYPES) in self.ignored
-        return is_listed and self.declaration_of(message) is None
+        return self.is_listed(*_event_of(message)) and self.declaration_of(message) is None
+
+    def is_listed(self, topic: str, type: str) -> bool:
+        return (topic, type) in self.ignored or (topic, _OTHER_TYPES) in self.ignored
 
     def can_give_up(self, message: Received) -> bool:
         declaration = self.declaration_of(message)
@@ -123,11 +126,28 @@ class Typed:
         return steps
 
 
+def check_types(dispatches: Iterable[Typed | Untyped]) -> None:
+    """Raise ValueError if a handler would stop at a type that another takes, and that is therefore in its topic."""
+    handlers = [each for each in dispatches if isinstance(each, Typed) and not each.for_any_type]
+    known = {event for handler in handlers for event in handler.by_event}
+    problems = []
+    for handler in handlers:
+        unserved = sorted(event for event in known - handler.by_event.keys() if not handler.is_listed(*event))
+        for topic in handler.topics:
+            if types := ", ".join(_quote(type) for its_topic, type in unserved if its_topic == topic):
+                problems.append(
+                    f"handler {handler.name!r} would stop at each message of topic {topic!r} with a type that only "
+                    f"other handlers take ({types}): give it a function for each, "
+                    f"or add {IGNORE_OPTION.replace('TYPE', types)}"
+                )
+    if problems:
+        raise ValueError("\n".join(problems))
+
+
 def _no_function(topic: str, type: str) -> NoFunctionError:
     """Return what the relay says in a worker, word for word."""
-    quote = partial(json.dumps, ensure_ascii=False)
-    what = f"topic {quote(topic)}, type {quote(type)}" if type else f"topic {quote(topic)} without a type"
-    option = IGNORE_OPTION.replace("TYPE", quote(type))
+    what = f"topic {_quote(topic)}, type {_quote(type)}" if type else f"topic {_quote(topic)} without a type"
+    option = IGNORE_OPTION.replace("TYPE", _quote(type))
     return NoFunctionError(f"the handler has no function for {what}: deploy one, or add {option}")
 
 

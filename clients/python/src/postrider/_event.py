@@ -37,7 +37,7 @@ class Event:
                 "choose the topic or event by message.topic and message.type"
             )
         try:
-            return self.codec.decode(message.payload)
+            return self.codec.decode(message.payload, message.content_type)
         except Invalid as error:
             raise ValueError(f"{self}: cannot decode the message: {error}") from None
 

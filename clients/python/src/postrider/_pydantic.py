@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
 from functools import cached_property, partial
-from typing import Any, get_args
+from typing import Annotated, Any, Union, get_args, get_origin
 
 from ._invalid import ANY_KEY, Invalid, Missing, TooDeep, at, check_exact_int, check_portable, expected
 from ._pydantic_aliases import Aliases
@@ -29,6 +29,19 @@ _LARGER_FLOAT = re.compile(r"\+(?<=\de\+)\d+\b")
 
 def is_model(kind: type) -> bool:
     return hasattr(kind, "model_validate_json")
+
+
+def outer_names(annotation: Any) -> set[str]:
+    """Return the members of a JSON object that a model, or a union of models, reads."""
+    if getattr(annotation, "__pydantic_root_model__", False):
+        return outer_names(annotation.model_fields["root"].annotation)
+    if get_origin(annotation) in (Union, Annotated):
+        return {name for member in get_args(annotation) for name in outer_names(member)}
+    names: set[str] = set()
+    for name, declared in getattr(annotation, "model_fields", {}).items():
+        alias = declared.validation_alias or name
+        names.update(getattr(choice, "path", [choice])[0] for choice in getattr(alias, "choices", [alias]))
+    return names
 
 
 class Model:

@@ -313,12 +313,13 @@ class Record:
 
     kind: type
     fields: dict[str, Field] = field(default_factory=dict)
+    extra: Dictionary | None = None  # for the items that it does not declare, if it has extra_items
 
     def encode(self, value: Any) -> Any:
         if not isinstance(value, Mapping):
             raise expected("a dict", value)
         for name in value:
-            if name not in self.fields:
+            if name not in self.fields and not self.extra:
                 raise Invalid(f"is not declared in {self.kind.__name__}", step_of_key(name))
         encoded = {}
         for name, declared in self.fields.items():
@@ -326,7 +327,7 @@ class Record:
                 encoded[name] = at(f".{name}", declared.shape.encode, value[name])
             elif declared.is_required:
                 raise Invalid("is missing", f".{name}")
-        return encoded
+        return encoded | self.extra.encode(self.undeclared(value)) if self.extra else encoded
 
     def decode(self, value: Any) -> Any:
         if not isinstance(value, dict):
@@ -344,7 +345,10 @@ class Record:
                 if not isinstance(declared.shape, Nullable):
                     raise Invalid("is missing", f".{name}")
                 decoded[name] = None  # JavaScript leaves undefined out
-        return decoded
+        return decoded | self.extra.decode(self.undeclared(value)) if self.extra else decoded
+
+    def undeclared(self, value: Mapping[str, Any]) -> dict[str, Any]:
+        return {name: item for name, item in value.items() if name not in self.fields}
 
 
 @dataclass

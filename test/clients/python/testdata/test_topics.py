@@ -8,7 +8,7 @@ from dataclasses import InitVar, dataclass, field, make_dataclass, replace
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
-from typing import Annotated, Any, Literal, NewType, NotRequired, TypedDict, TypeVar
+from typing import Annotated, Any, Literal, Never, NewType, NotRequired, TypedDict, TypeVar
 from uuid import UUID, uuid4
 
 import drivers
@@ -17,6 +17,7 @@ from test_database import rolled_back
 
 import postrider
 from postrider import Received, Topic
+from postrider.testing import drain
 
 SECRET = "hunter2"
 ID = UUID("019b0000-0000-7000-8000-000000000001")
@@ -89,6 +90,87 @@ def received(topic, document):
 
 def holding(annotation):
     return make_dataclass("Holder", [("value", annotation)])
+
+
+class Prices(TypedDict, extra_items="Decimal"):
+    currency: str
+
+
+class ShopPrices(Prices):
+    shop: int
+
+
+class WithoutDatabase(unittest.TestCase):
+    def test_a_typed_dict_keeps_its_extra_items(self):
+        class Closed(TypedDict, extra_items=Never):
+            currency: str
+
+        for kind, shop in (Prices, Decimal(1)), (ShopPrices, 1):
+            topic = Topic("prices", kind)
+            data = topic.decode(received(topic, {"currency": "EUR", "shop": 1, "tea": "2.50"}))
+            self.assertEqual(repr(data), repr({"currency": "EUR", "shop": shop, "tea": Decimal("2.50")}))
+            self.assertEqual(topic.decode(received(topic, topic._event.encode(data))), data)
+            with self.assertRaisesRegex(ValueError, r"field \[\*\] is not a decimal number"):
+                topic.decode(received(topic, {"currency": "EUR", "shop": 1, SECRET: "x"}))
+        closed = Topic("prices", Closed)
+        self.assertEqual(closed.decode(received(closed, {"currency": "EUR", "tea": 1})), {"currency": "EUR"})
+
+    def test_a_topic_decodes_the_data_of_a_structured_cloud_event_unless_its_type_is_for_the_event(self):
+        def decode(kind, **members):
+            topic = Topic("orders", kind)
+            event = {"specversion": "1.0", "id": "event", "source": "/shop", "type": "orders", **members}
+            content_type = "Application/CloudEvents+JSON; charset=utf-8"
+            return topic.decode(replace(received(topic, event), content_type=content_type))
+
+        class Id(TypedDict):
+            id: str
+
+        class Event(Id):
+            data: Id
+
+        class Note(TypedDict):
+            user: str
+            data: NotRequired[Id]
+
+        class Versioned(TypedDict):
+            specversion: str
+            data: Id
+
+        class Model(pydantic.BaseModel):
+            id: str
+
+        class Aliased(pydantic.BaseModel):
+            id: str
+            order: str = pydantic.Field(validation_alias=pydantic.AliasPath("data", "id"))
+
+        plain, nested = {"id": "7"}, {"id": "7", "user": "ann", "data": {"id": "8"}}
+        for kind, data, want in [
+            (Id, plain, plain),
+            (dict, nested, nested),
+            (Cat, {"name": "Tom"}, Cat("Tom")),
+            (Model, plain, Model(id="7")),
+            (list[Decimal], [0.1], [Decimal("0.1")]),
+            (Note, nested, {"user": "ann", "data": {"id": "8"}}),
+            (Event, plain, {"id": "event", "data": plain}),
+            (Event | Cat | None, plain, {"id": "event", "data": plain}),
+            (Versioned, nested, {"specversion": "1.0", "data": plain}),
+        ]:
+            with self.subTest(kind):
+                self.assertEqual(decode(kind, data=data), want)
+        self.assertEqual(dict(decode(Aliased, data=plain)), {"id": "event", "order": "7"})
+        self.assertEqual(decode(pydantic.RootModel[Aliased], data=plain).root.id, "event")
+        self.assertEqual(decode(Id, data_base64="eyJpZCI6IjcifQ=="), plain)
+        self.assertRaisesRegex(ValueError, "specversion: str", decode, Event, data=nested)
+        self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data={"user": "ann"})
+        self.assertRaisesRegex(ValueError, "without data", decode, Id, dataref="s3://shop/7")
+
+    def test_a_handler_must_take_or_ignore_each_type_that_its_worker_handles(self):
+        split = orders.handle_without_tx("billing")(print), parcels.handle_without_tx("shipping")(print)
+        refusal = r"""(?s)handler 'billing' .*ignore=\["parcel.sent"\].*handler 'shipping' .*ignore=\[""\]"""
+        with self.assertRaisesRegex(ValueError, refusal):
+            drain(None, *split)
+        with self.assertRaisesRegex(ValueError, refusal):
+            postrider.work(*split, database_url="postgres://unused", binary="./missing")
 
 
 class Topics(unittest.TestCase):

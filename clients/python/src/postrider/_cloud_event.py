@@ -1,0 +1,50 @@
+"""Which part of a structured CloudEvent a typed topic decodes. docs/brokers/cloudevents.md has the rule."""
+
+from base64 import b64decode
+from collections.abc import Callable
+from typing import Any
+
+from . import _pydantic, _shapes
+from ._invalid import Invalid
+
+
+def is_cloud_event(content_type: str) -> bool:
+    return content_type.lstrip().lower().startswith("application/cloudevents+json")
+
+
+def part_for(shape: _shapes.Shape, event: Any, parse: Callable[[bytes], Any]) -> Any:
+    """Return the event's data, or the event if the shape describes that."""
+    if not isinstance(event, dict):
+        raise Invalid("is not a CloudEvent, although its content type says so")
+    names = _declared_names(shape)
+    if "specversion" in names:
+        return event
+    if names & {"data", "data_base64"}:  # both the event and its data can have such a field
+        inner = event["data"] if isinstance(event.get("data"), dict) else {}
+        has_own_data, has_other_field = "data" in inner, bool(names & inner.keys() - event.keys())
+        if has_own_data != has_other_field:
+            raise Invalid(
+                "is a CloudEvent, and the topic's type could describe it or its data: "
+                "declare a type with the fields `specversion: str` and `data`, which gets the whole event"
+            )
+        if not has_own_data:
+            return event
+    if "data" in event:
+        return event["data"]
+    try:
+        return parse(b64decode(event["data_base64"], validate=True))
+    except KeyError, TypeError, ValueError:
+        raise Invalid("is a CloudEvent without data: if its route has dataref, remove that") from None
+
+
+def _declared_names(shape: _shapes.Shape) -> set[str]:
+    match shape:
+        case _shapes.Record():
+            return set(shape.fields)
+        case _shapes.Nullable():
+            return _declared_names(shape.shape)
+        case _shapes.OneOf():
+            return {name for member in shape.members for name in _declared_names(member)}
+        case _pydantic.Model():
+            return _pydantic.outer_names(shape.kind)
+    return set()
