@@ -167,8 +167,9 @@ func (h Handler) From(consumer inbox.Consumer) Handler {
 // for all other types, and "" for messages without a type. An ignored message counts as sent. The inbox does not record it,
 // so a replay reaches a function that is added later.
 //
-// A message of any other type waits for a worker with a function, and so does its key. It begins to spend its attempts
-// once both it and the worker are an hour old.
+// [NewWorker] refuses a handler that neither takes nor ignores a type that another one takes. A message of any other type
+// waits for a worker with a function, and so does its key. It begins to spend its attempts once both it and the worker are
+// an hour old.
 func (h Handler) Ignoring(eventTypes ...string) Handler {
 	d, _ := typed.Open(h)
 	d.Ignored = slices.Concat(d.Ignored, eventTypes)

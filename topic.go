@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"reflect"
 	"strings"
 	"time"
@@ -20,8 +19,8 @@ import (
 
 // Topic is a typed handle for the messages of one topic and one event type. Their payload is a T,
 // encoded with encoding/json. If T has the method Validate() error, that method checks each payload
-// before it is enqueued and before it is handled. A Validate with another signature is not called, and
-// the declaration logs a warning. A Topic is safe for concurrent use.
+// before it is enqueued and before it is handled. A Validate with another signature makes the
+// declaration panic. A Topic is safe for concurrent use.
 type Topic[T any] struct {
 	shared  *typed.Topic
 	event   contract.Event
@@ -65,13 +64,8 @@ func NewEvent[T, Other any](topic *Topic[Other], eventType string) *Topic[T] {
 func declare[T any](shared *typed.Topic, eventType string, headers func(context.Context, map[string]string)) *Topic[T] {
 	event := contract.Event{Topic: shared.Name, Type: eventType}
 	sample := outbox.Message{Topic: event.Topic, Type: event.Type}
-	if err := errors.Join(sample.Validate(), typed.CheckPayloadType[T]()); err != nil {
+	if err := errors.Join(sample.Validate(), typed.CheckPayloadType[T](), typed.CheckValidate[T]()); err != nil {
 		panic(fmt.Errorf("postrider: %s: %w", event, err))
-	}
-	if typed.IgnoresValidate[T]() {
-		slog.Warn("postrider: the payload's method Validate is never called, because it is not Validate() error",
-			"fix", "change its signature, or declare the topic with a type that lacks it, as in: type Payload Order",
-			"topic", event.Topic, "payload", reflect.TypeFor[T]().String())
 	}
 	return &Topic[T]{shared: shared, event: event, headers: headers}
 }
@@ -148,22 +142,20 @@ func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox
 }
 
 // Decode validates a message and returns its payload, for use in a handler of package inbox. It ignores
-// unknown fields, and rejects a message of another topic or type. A structured CloudEvent is decoded
-// as a whole, and rejected unless T keeps its field data, data_base64 or specversion, or has UnmarshalJSON.
+// unknown fields, and rejects a message of another topic or type. Of a structured CloudEvent it decodes
+// the data, unless T is a type for the whole event, with the field specversion or data. It rejects the event if
+// T could be either, as a map could.
 func (t *Topic[T]) Decode(m outbox.Message) (T, error) {
+	var zero T
 	if event := contract.EventOf(&m); event != t.event {
-		var zero T
 		return zero, t.wrap(fmt.Errorf("cannot decode a message of %s: choose the event by the message's Topic and Type", event))
 	}
-	data, err := typed.DecodePayload[T](m.Payload)
-	if err == nil {
-		err = typed.CheckEnvelope(m.ContentType, data)
-	}
+	payload, err := typed.PartFor[T](m.ContentType, m.Payload)
 	if err != nil {
-		var zero T
 		return zero, t.wrap(err)
 	}
-	return data, nil
+	data, err := typed.DecodePayload[T](payload)
+	return data, t.wrap(err)
 }
 
 // wrap names the topic in an error, which may be nil.

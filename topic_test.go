@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log"
 	"math"
 	"os/exec"
 	"regexp"
@@ -92,25 +91,57 @@ func (o *unwrappedOrder) UnmarshalJSON(event []byte) error {
 	return json.Unmarshal(event, &struct{ Data *Order }{&o.Order})
 }
 
-func TestAStructuredCloudEventNeedsTheTypeOfAnEvent(t *testing.T) {
-	m := order("", "1")
-	m.ContentType = "application/cloudevents+json; charset=utf-8"
-	m.Payload = []byte(`{"specversion":"1.0","id":"event","source":"/shop","type":"orders","data":{"id":"7","total":12}}`)
-	if got, err := Orders.Decode(m); !strings.Contains(fmt.Sprint(err), "a whole CloudEvent") || got != (Order{}) {
-		t.Errorf("as an order: %+v, %v", got, err)
+// checkedOrder decodes itself from an order.
+type checkedOrder struct{ Order }
+
+func (o *checkedOrder) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, &o.Order) }
+
+// fromEvent returns what a topic of T makes of a structured CloudEvent with these further members, or else the error.
+func fromEvent[T any](members string) string {
+	got, err := postrider.NewTopic[T]("orders").Decode(outbox.Message{
+		Topic: "orders", ContentType: "Application/CloudEvents+JSON; charset=utf-8",
+		Payload: []byte(`{"specversion":"1.0","id":"event","source":"/shop","type":"orders",` + members + `}`),
+	})
+	if err != nil {
+		return err.Error()
 	}
-	if got, err := postrider.NewTopic[unwrappedOrder]("orders").Decode(m); err != nil || got.Total != 12 {
-		t.Errorf("with UnmarshalJSON: %+v, %v", got, err)
+	return fmt.Sprint(got)
+}
+
+func TestATopicDecodesTheDataOfAStructuredCloudEvent(t *testing.T) {
+	const plain, nested = `"data":{"id":"7","total":12}`, `"data":{"id":"7","user":"ann","data":{"id":"8"}}`
+	type event struct {
+		ID   string
+		Data struct{ ID string }
 	}
-	type event struct{ Data Order }
-	if got, err := postrider.NewTopic[event]("orders").Decode(m); err != nil || got.Data != (Order{ID: "7", Total: 12}) {
-		t.Errorf("as an event: %+v, %v", got, err)
+	type note struct {
+		User string
+		Data struct{ ID string }
 	}
-	if got, err := postrider.NewTopic[map[string]any]("orders").Decode(m); err != nil || got["id"] != "event" {
-		t.Errorf("as a map: %v, %v", got, err)
+	type versioned struct {
+		SpecVersion string
+		Data        note
 	}
-	if got, err := postrider.NewTopic[json.RawMessage]("orders").Decode(m); err != nil || string(got) != string(m.Payload) {
-		t.Errorf("as raw JSON: %s, %v", got, err)
+	for name, c := range map[string]struct{ got, want string }{
+		"an order":                     {fromEvent[Order](plain), "{7 12}"},
+		"a pointer":                    {fromEvent[*Order](plain), "{7 12}"},
+		"a list of long integers":      {fromEvent[[]int64](`"data":[9007199254740993]`), "[9007199254740993]"},
+		"base64":                       {fromEvent[Order](`"data_base64":"eyJpZCI6IjcifQ=="`), "{7 0}"},
+		"UnmarshalJSON for the data":   {fromEvent[checkedOrder](plain), "{{7 12}}"},
+		"data with its own field data": {fromEvent[note](nested), "{ann {8}}"},
+		"the event":                    {fromEvent[event](plain), "{event {7}}"},
+		"UnmarshalJSON for the event":  {fromEvent[unwrappedOrder](plain), "{{7 12}}"},
+		"the event with specversion":   {fromEvent[versioned](nested), "{1.0 {ann {8}}}"},
+		"invalid data":                 {fromEvent[Order](`"data":{}`), "id is empty"},
+		"no data":                      {fromEvent[Order](`"dataref":"s3://shop/7"`), "without data"},
+		"a type that fits both":        {fromEvent[event](nested), "SpecVersion string"},
+		"a field data that is omitted": {fromEvent[note](`"data":{"user":"ann"}`), "SpecVersion string"},
+		"a map":                        {fromEvent[map[string]any](plain), "SpecVersion string"},
+		"raw JSON":                     {fromEvent[json.RawMessage](plain), "SpecVersion string"},
+	} {
+		if !strings.Contains(c.got, c.want) {
+			t.Errorf("%s: got %s, want %s", name, c.got, c.want)
+		}
 	}
 }
 
@@ -120,6 +151,8 @@ func TestInvalidDeclarationsPanic(t *testing.T) {
 		"topic is empty":    func() { postrider.NewTopic[Order]("") },
 		"pattern":           func() { postrider.NewTopic[Order]("orders.*") },
 		"reserved":          func() { postrider.NewTopic[Order]("orders", postrider.TopicOptions{Schema: "pg_x"}) },
+		"Validate() error":  func() { postrider.NewTopic[form]("forms") },
+		"never be called":   func() { postrider.NewEvent[*form](Orders, "form.changed") },
 		"no exported field": func() { _, _ = postrider.NewTopic[hidden]("orders").Encode("", hidden{id: "1"}) },
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -161,23 +194,11 @@ type form struct{ Name string }
 
 func (*form) Validate(context.Context) error { return errors.New("never valid") }
 
-func TestAValidateMethodThatIsNotCalledIsReported(t *testing.T) {
-	var logged logBuffer
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged) // where the default logger of slog writes
+type checkedForm struct{ form }
 
-	type plainForm form
-	postrider.NewTopic[plainForm]("forms")
-	postrider.NewTopic[*Order]("orders")
-	if logged.String() != "" {
-		t.Errorf("a needless warning: %s", &logged)
-	}
-	forms := postrider.NewTopic[form]("forms")
-	postrider.NewEvent[*form](forms, "form.changed")
-	if n := strings.Count(logged.String(), "Validate() error"); n != 2 {
-		t.Errorf("%d warnings, want 2: %s", n, &logged)
-	}
-	if _, err := forms.Encode("", form{}); err != nil {
-		t.Error(err)
-	}
+func (f checkedForm) Validate() error { return f.form.Validate(context.Background()) }
+
+func TestTheAdviceForAValidateWithAnotherSignatureWorks(t *testing.T) {
+	_, err := postrider.NewTopic[checkedForm]("forms").Encode("", checkedForm{})
+	wantError(t, err, "never valid")
 }

@@ -253,6 +253,7 @@ func TestInvalidHandlersAreRefused(t *testing.T) {
 		"From does not apply to Publish":              {Orders.Publish("a", publisher).From(consumer)},
 		"From does not apply to Route":                {postrider.Route(relay.Route{}).From(consumer)},
 		"Rate does not apply with From":               {Orders.Handle("a", bill, options{Rate: 1}).From(consumer)},
+		"give each its own name, or":                  {Orders.Handle("a", bill, options{Timeout: time.Second}), Refunds.Handle("a", payBack, options{Timeout: time.Hour})},
 		"MaxAttempts is both 1 and 2":                 {Orders.Handle("a", bill, options{MaxAttempts: 1}), Refunds.Handle("a", payBack, options{MaxAttempts: 2})},
 		"BatchSize does not apply to HandleWithoutTx": {Orders.HandleWithoutTx("a", mail, options{BatchSize: 2})},
 		"BatchSize 1001 is not between":               {Orders.HandleBatch("a", countOrders, options{BatchSize: 1001})},
@@ -269,6 +270,27 @@ func TestInvalidHandlersAreRefused(t *testing.T) {
 		wantError(t, err, want)
 	}
 	wantError(t, postrider.Work(t.Context(), nil, postrider.Options{}, Orders.Handle("a", bill)), "the pool is nil")
+}
+
+func TestAHandlerMustTakeOrIgnoreEachTypeThatItsWorkerHandles(t *testing.T) {
+	pool, err := pgxpool.New(t.Context(), "postgres://127.0.0.1:1/unused") // NewWorker does not connect
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pool.Close()
+	billing, refunds := Orders.Handle("billing", bill), Refunds.Handle("refunds", payBack)
+	_, err = postrider.NewWorker(pool, postrider.Options{}, billing, refunds)
+	wantError(t, err, `handler "billing"`, `.Ignoring("order.refunded")`, `handler "refunds"`, `.Ignoring("")`)
+
+	_, err = postrider.NewWorker(pool, postrider.Options{},
+		billing.Ignoring("order.refunded", "order.obsolete"), refunds.Ignoring(""),
+		Refunds.Handle("stats", payBack).Ignoring("*"),
+		postrider.NewTopic[Order]("users").Handle("users", bill),
+		postrider.NewEvent[Order](Orders, "order.published").Publish("broker", &membroker.Publisher{}),
+	)
+	if err != nil {
+		t.Error(err)
+	}
 }
 
 func TestOptionsWithoutAUnitAreRefused(t *testing.T) {

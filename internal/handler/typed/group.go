@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/inbox"
@@ -131,7 +133,8 @@ func (o *Options) merge(other Options) error {
 	for _, name := range other.set() {
 		have, add := merged.FieldByName(name), reflect.ValueOf(other).FieldByName(name)
 		if !have.IsZero() && !have.Equal(add) {
-			errs = append(errs, fmt.Errorf("the option %s is both %v and %v: set it only once", name, have, add))
+			errs = append(errs, fmt.Errorf("the option %s is both %v and %v, but the types of one name share their options: "+
+				"give each its own name, or set it only once if the types must stay in order", name, have, add))
 		}
 		have.Set(add)
 	}
@@ -181,6 +184,30 @@ func (g *group) check() error {
 		o.Timeout, o.InboxRetention = 0, 0
 		for _, name := range o.set() {
 			errs = append(errs, fmt.Errorf("the option %s does not apply with From: the broker and its consumer decide that", name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkTypes returns an error if the group would stop at a type that another takes, and that is therefore in its topic.
+func (g *group) checkTypes(all []*group) error {
+	if g.kind == Publish {
+		return nil
+	}
+	var errs []error
+	for _, topic := range g.topics {
+		var types []string
+		for _, other := range all {
+			for _, event := range other.events.Taken {
+				if event.Topic == topic && !g.events.Takes(event) && !g.events.Ignores(event) {
+					types = append(types, strconv.Quote(event.Type))
+				}
+			}
+		}
+		slices.Sort(types)
+		if list := strings.Join(slices.Compact(types), ", "); list != "" {
+			errs = append(errs, fmt.Errorf("it would stop at each message of topic %q with a type that only other handlers take (%s): "+
+				"give it a function for each, or add %s", topic, list, strings.Replace(g.events.IgnoreOption, "TYPE", list, 1)))
 		}
 	}
 	return errors.Join(errs...)

@@ -34,30 +34,6 @@ func DecodePayload[T any](payload []byte) (T, error) {
 	return data, nil
 }
 
-// CheckEnvelope fails if data was decoded from a structured CloudEvent, but its type does not describe the event.
-// A type for only the event's data decodes without an error, and has empty or wrong fields.
-func CheckEnvelope[T any](contentType string, data T) error {
-	if !strings.HasPrefix(strings.ToLower(strings.TrimSpace(contentType)), "application/cloudevents+json") {
-		return nil
-	}
-	_, decodesPointer := any(&data).(json.Unmarshaler)
-	if _, decodesItself := any(data).(json.Unmarshaler); decodesItself || decodesPointer {
-		return nil // it may unwrap the event
-	}
-	// Encoding tells which fields the type has kept, also for a map.
-	var event struct {
-		SpecVersion json.RawMessage `json:"specversion"`
-		Data        json.RawMessage `json:"data"`
-		DataBase64  json.RawMessage `json:"data_base64"`
-	}
-	if kept, err := json.Marshal(&data); err == nil && json.Unmarshal(kept, &event) == nil {
-		if event.SpecVersion != nil || event.Data != nil || event.DataBase64 != nil {
-			return nil
-		}
-	}
-	return fmt.Errorf("the payload is a whole CloudEvent, but %s has neither its field data nor specversion: declare a type for the event", reflect.TypeFor[T]())
-}
-
 func decodeValid[T any](payload []byte) (T, error) {
 	var data, zero T
 	target := reflect.TypeFor[T]()
@@ -91,14 +67,15 @@ func explainSyntax(err *json.SyntaxError) error {
 	return fmt.Errorf("the payload is not JSON (at byte %d)", err.Offset)
 }
 
-// IgnoresValidate reports whether T has a method Validate that DecodePayload does not call, because of its signature.
-func IgnoresValidate[T any]() bool {
+// CheckValidate returns an error if T has a method Validate that DecodePayload does not call, because of its signature.
+func CheckValidate[T any]() error {
 	for _, t := range []reflect.Type{reflect.TypeFor[T](), reflect.TypeFor[*T]()} {
-		if _, found := t.MethodByName("Validate"); found {
-			return !t.Implements(reflect.TypeFor[validator]())
+		if _, found := t.MethodByName("Validate"); found && !t.Implements(reflect.TypeFor[validator]()) {
+			return fmt.Errorf("the method Validate of %s would never be called: make it Validate() error, "+
+				"or embed the struct in a type that has such a method, as in: type Payload struct{ Order }", t)
 		}
 	}
-	return false
+	return nil
 }
 
 func acceptsNull(t reflect.Type) bool {

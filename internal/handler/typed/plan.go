@@ -143,6 +143,7 @@ func groupsOf(definitions []Definition) (groups []*group, err error) {
 	}
 	for _, g := range groups {
 		report(g.name, g.check())
+		report(g.name, g.checkTypes(groups))
 	}
 	return groups, errors.Join(errs...)
 }

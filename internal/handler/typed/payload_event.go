@@ -1,0 +1,100 @@
+package typed
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"strings"
+)
+
+// This file chooses the part of a structured CloudEvent that a topic decodes. docs/brokers/cloudevents.md has the rule.
+
+type members map[string]json.RawMessage
+
+// PartFor returns the JSON that a T describes: the payload, or the data of a structured CloudEvent unless T is a type for
+// the whole event. It fails if T could be either, because the wrong part decodes without an error.
+func PartFor[T any](contentType string, payload []byte) ([]byte, error) {
+	const structured = "application/cloudevents+json"
+	contentType = strings.TrimSpace(contentType)
+	if len(contentType) < len(structured) || !strings.EqualFold(contentType[:len(structured)], structured) {
+		return payload, nil
+	}
+	var event members
+	if json.Unmarshal(payload, &event) != nil || event == nil {
+		return nil, errors.New("the payload is not a CloudEvent, although its content type says so")
+	}
+	t := reflect.TypeFor[T]()
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	names := declaredNames(t, event)
+	var isUnclear bool
+	switch {
+	case names["specversion"]:
+		return payload, nil
+	case names["data"] || names["data_base64"]: // both the event and its data can have such a field
+		hasOwnData, hasOtherField := event.dataHas(names)
+		if !hasOwnData && !hasOtherField {
+			return payload, nil
+		}
+		isUnclear = hasOwnData != hasOtherField
+	case t.Kind() != reflect.Struct:
+		isUnclear = event.fits(t) // a map, an interface or raw JSON
+	}
+	if isUnclear {
+		return nil, fmt.Errorf("the payload is a CloudEvent, and %s could describe it or its data: "+
+			"declare a type such as struct{ SpecVersion string; Data Order }, which gets the whole event", t)
+	}
+	return event.data()
+}
+
+// declaredNames returns the members that t reads, in lower case.
+func declaredNames(t reflect.Type, event members) map[string]bool {
+	names := map[string]bool{}
+	if t.Kind() == reflect.Struct {
+		for _, f := range fieldsOf(t) {
+			names[strings.ToLower(f.name)] = true
+		}
+	}
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) && event.fits(t) {
+		// The method reads a member if it refuses a wrong value there.
+		for _, name := range []string{"specversion", "data"} {
+			wrong := maps.Clone(event)
+			wrong[name] = json.RawMessage("true")
+			if !names[name] && !wrong.fits(t) {
+				return map[string]bool{name: true} // then its fields say nothing about its JSON
+			}
+		}
+	}
+	return names
+}
+
+func (event members) fits(t reflect.Type) bool {
+	text, err := json.Marshal(event)
+	return err == nil && json.Unmarshal(text, reflect.New(t).Interface()) == nil
+}
+
+// dataHas reports whether the event's data has its own member data, and one of the names that the event lacks.
+func (event members) dataHas(names map[string]bool) (ownData, otherField bool) {
+	var inner members
+	_ = json.Unmarshal(event["data"], &inner) // only an object has members
+	for name := range inner {
+		name = strings.ToLower(name)
+		ownData = ownData || name == "data"
+		otherField = otherField || (names[name] && event[name] == nil)
+	}
+	return ownData, otherField
+}
+
+func (event members) data() ([]byte, error) {
+	if data, found := event["data"]; found {
+		return data, nil
+	}
+	var data []byte
+	if json.Unmarshal(event["data_base64"], &data) != nil {
+		return nil, errors.New("the payload is a CloudEvent without data: if its route has dataref, remove that")
+	}
+	return data, nil
+}
