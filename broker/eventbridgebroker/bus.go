@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"regexp"
 	"slices"
 	"sync"
@@ -42,7 +41,6 @@ const lookAgain = time.Minute
 type buses struct {
 	client *eventbridge.Client
 	source string
-	logger *slog.Logger
 	seen   sync.Map // time.Time by name
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"unicode/utf8"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/eventbridge/types"
 
 	"github.com/postrider/postrider/internal/transport/awsmsg"
-	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -23,8 +21,9 @@ import (
 // https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-putevents.html#eb-putevent-size
 const (
 	// MaxEventBytes is the limit for one event. The size includes its source, detail type, detail
-	// and time.
-	MaxEventBytes = 1<<20 - 1
+	// and time. The bus accepts almost 200 bytes more, but drops such an event on its way to a
+	// queue, because its envelope no longer fits.
+	MaxEventBytes = maxQueueBytes - envelopeBytes + timeBytes
 	// maxRequestBytes is the limit for several events. A request must have "less than 1 MB". This
 	// number is below both meanings of that. A larger event is sent alone, and EventBridge decides.
 	maxRequestBytes = 999_999
@@ -73,9 +72,6 @@ type PublisherConfig struct {
 	// Concurrency is the maximum number of requests that one Publish call sends concurrently. The
 	// default is 4.
 	Concurrency int
-	// Logger warns of each event that the bus accepts, but that is too large for an SQS queue. The
-	// default is slog.Default().
-	Logger *slog.Logger
 }
 
 // Publisher sends messages to EventBridge. It implements outbox.Publisher.
@@ -94,7 +90,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	if cfg.Client == nil {
 		errs[0] = errors.New("a client is required")
 	}
-	b := &buses{client: cfg.Client, source: cmp.Or(cfg.Source, defaultSource), logger: cmp.Or(cfg.Logger, slog.Default())}
+	b := &buses{client: cfg.Client, source: cmp.Or(cfg.Source, defaultSource)}
 	if strings.HasPrefix(strings.ToLower(b.source), "aws.") || utf8.RuneCountInString(b.source) > maxSource {
 		errs[1] = fmt.Errorf("source %.300q: EventBridge accepts up to %d characters that do not begin with \"aws.\"", b.source, maxSource)
 	}
@@ -177,20 +173,11 @@ func (b *buses) Send(ctx context.Context, bus string, entries []awsmsg.Entry) (a
 	for i, result := range out.Entries {
 		if code, id := aws.ToString(result.ErrorCode), aws.ToString(result.EventId); code == "" && id != "" {
 			answer.Sent = append(answer.Sent, awsmsg.Sent{ID: awsmsg.EntryID(i), BrokerID: id})
-			b.warnOfSize(bus, &entries[i])
 		} else {
 			answer.Failed = append(answer.Failed, awsmsg.Failed{ID: awsmsg.EntryID(i), Err: entryError(code, aws.ToString(result.ErrorMessage))})
 		}
 	}
 	return answer, nil
-}
-
-// warnOfSize only warns, because targets of other kinds, or with an input transformer, may take the
-// event.
-func (b *buses) warnOfSize(bus string, e *awsmsg.Entry) {
-	if size := e.Size - timeBytes + envelopeBytes; size > maxQueueBytes {
-		b.logger.Warn("the bus accepted an event that is too large for a target in SQS", "bus", bus, "id", e.Message.ID, "bytes", size, "fix", wire.TooLargeAdvice)
-	}
 }
 
 // entryError says whose fault an error is, since EventBridge does not:

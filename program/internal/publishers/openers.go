@@ -92,7 +92,7 @@ var openers = []Opener{
 			if err != nil {
 				return nil, nil, err
 			}
-			cfg.Client, cfg.Encoding, cfg.Logger = p.events, eventbridgebroker.Encoding(r.Encoding), p.logger
+			cfg.Client, cfg.Encoding = p.events, eventbridgebroker.Encoding(r.Encoding)
 			publisher, err := eventbridgebroker.NewPublisher(cfg)
 			return publisher, nil, err
 		},

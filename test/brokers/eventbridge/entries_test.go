@@ -3,7 +3,6 @@ package eventbridge_test
 import (
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -141,20 +140,19 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestAnEventThatIsTooLargeForAQueueIsSentWithAWarning(t *testing.T) {
-	var log brokertest.Log
-	defer slog.SetDefault(slog.Default())
-	slog.SetDefault(log.Logger())
+// The bus would acknowledge it, and drop it when it has added its envelope.
+func TestAnEventThatIsTooLargeForAQueueFails(t *testing.T) {
 	s, msgs := &service{}, brokertest.Orders(t, 3)
 	p := s.publisher(t, "eventbridge://shop")
 	msgs[0].Payload = []byte(`""`)
 	brokertest.Publish(t, p, msgs[0])
 	e := s.requests[0][0]
-	room := eventbridgebroker.MaxEventBytes - 14 - len(e.Source) - len(e.DetailType) - len(e.Detail)
+	room := 1<<20 - len(e.Source) - len(e.DetailType) - len(e.Detail)
 	msgs[1].Payload, msgs[2].Payload = []byte(`"`+strings.Repeat("x", room-200)+`"`), []byte(`"`+strings.Repeat("x", room-100)+`"`)
-	brokertest.Publish(t, p, msgs[1:]...)
-	if log.Has(msgs[1].ID.String()) || !log.Has(msgs[2].ID.String()) || !log.Has("large_payloads") {
-		t.Errorf("want a warning of %s alone: %s", msgs[2].ID, log.String())
+	brokertest.Publish(t, p, msgs[1])
+	brokertest.Wants(t, p.Publish(t.Context(), msgs[2:]), brokertest.Permanent, "large_payloads")
+	if len(s.requests) != 2 {
+		t.Errorf("%d requests, want 2", len(s.requests))
 	}
 }
 
