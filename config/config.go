@@ -172,7 +172,7 @@ type Input struct {
 	// POSTRIDER_CONFIG, or else ./postrider.yaml if it exists.
 	File string
 	// Flags contains the given flags by setting, such as "lease", "database_file",
-	// "limits.in_flight_bytes" or "to".
+	// "limits.in_flight_bytes" or "to". An unknown key is an error.
 	Flags map[string]string
 	// Section is a section of the file whose flags lack the section's name, such as --http for
 	// "dashboard.http". Error messages use it. The default is none.

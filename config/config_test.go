@@ -281,13 +281,12 @@ func TestRefusesMisspelledDashboardSettings(t *testing.T) {
 	load(t, "database: sqlite:x\n", "POSTRIDER_DASHBOARD_PORT=tcp://10.0.0.1:80", "POSTRIDER_DASHBOARD_SERVICE_HOST=10.0.0.1")
 }
 
-func TestWarnsOfUnknownFlags(t *testing.T) {
-	c, err := Load(Input{File: os.DevNull, Flags: map[string]string{"to": "stdout:", "route": "a", "lease": "9s", "retention-sent": "keep"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(c.Warnings) != 1 || !strings.HasPrefix(c.Warnings[0].String(), `Flags["retention-sent"]: is not a setting; `) {
-		t.Errorf("warnings: %v", c.Warnings)
+// Without the setting, the relay would delete messages that the program wants to keep.
+func TestRefusesUnknownFlags(t *testing.T) {
+	_, err := Load(Input{File: os.DevNull, Flags: map[string]string{"to": "stdout:", "route": "a", "lease": "9s", "retention-sent": "keep"}})
+	invalid, ok := errors.AsType[*Error](err)
+	if !ok || len(invalid.Problems) != 1 || !strings.HasPrefix(invalid.Problems[0].String(), `Flags["retention-sent"]: is not a setting; `) {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -280,11 +280,12 @@ func (l *loader) http(v value, fallback, orOff string) string {
 	return text
 }
 
-// strangers returns warnings about unknown keys of Input.Flags, and about variables that are
-// probably misspelled settings. It ignores all other variables with the prefix POSTRIDER_,
-// because orchestrators create such variables from the names of services.
+// strangers returns warnings about variables that are probably misspelled settings. It ignores all
+// other variables with the prefix POSTRIDER_, because orchestrators create such variables from the
+// names of services.
 //
 // A misspelled setting of the dashboard is an error, because these limit what people see and do.
+// So is an unknown key of Input.Flags, which can only be meant as a setting.
 func (l *loader) strangers() []Problem {
 	known := []string{"POSTRIDER_CONFIG", "POSTRIDER_TO", "POSTRIDER_ROUTE", login.CommandVariable}
 	for _, key := range scalars {
@@ -299,7 +300,7 @@ func (l *loader) strangers() []Problem {
 	}
 	for key := range l.in.Flags {
 		if key != "to" && key != "route" && !slices.Contains(scalars, key) {
-			listFor(key).add(origin{source: fmt.Sprintf("Flags[%q]", key)}, "", "is not a setting", "use the key of the configuration file, such as database or retention.sent")
+			l.problems.add(origin{source: fmt.Sprintf("Flags[%q]", key)}, "", "is not a setting", "use the key of the configuration file, such as database or retention.sent")
 		}
 	}
 	for name := range l.env {
