@@ -104,14 +104,14 @@ type HandlerOptions struct {
 // A call of tx.Commit logs a warning, and is deferred until handle returns nil. Returning nil after a
 // rollback or a failed statement is an error, and so is returning while a query is unfinished.
 func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
-	return inTransaction(t, t.define(typed.Handle, name, options), single(handle))
+	return inTransaction(t, t.define(typed.Handle, name, handle, options), single(handle))
 }
 
 // HandleSQL is [Topic.Handle] with a *sql.Tx, for GORM, sqlc and other libraries on database/sql. Its
 // connection comes from the worker's pool. Unlike with pgx, a call of tx.Commit commits at once. The message
 // then cannot be handled again, and a later error fails it at once.
 func (t *Topic[T]) HandleSQL(name string, handle func(ctx context.Context, tx *sql.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
-	return inTransaction(t, t.define(typed.HandleSQL, name, options), single(handle))
+	return inTransaction(t, t.define(typed.HandleSQL, name, handle, options), single(handle))
 }
 
 // HandleWithoutTx returns a Handler that runs without a transaction, for side effects such as email or
@@ -120,7 +120,7 @@ func (t *Topic[T]) HandleSQL(name string, handle func(ctx context.Context, tx *s
 // later messages with the same key still wait for handle to return, and a nil result still counts as
 // success.
 func (t *Topic[T]) HandleWithoutTx(name string, handle func(ctx context.Context, m Received[T]) error, options ...HandlerOptions) Handler {
-	d := t.define(typed.HandleWithoutTx, name, options)
+	d := t.define(typed.HandleWithoutTx, name, handle, options)
 	if handle != nil {
 		d.Func = t.decoding(func(ctx context.Context, _ any, ms []Received[T]) error { return handle(ctx, ms[0]) })
 	}
@@ -131,18 +131,18 @@ func (t *Topic[T]) HandleWithoutTx(name string, handle func(ctx context.Context,
 // and has the messages of each key in order. No message waits for a batch to fill. A batch that fails
 // is split, and an error counts against a message only when that message was alone in its batch.
 func (t *Topic[T]) HandleBatch(name string, handle func(ctx context.Context, tx pgx.Tx, ms []Received[T]) error, options ...HandlerOptions) Handler {
-	return inTransaction(t, t.define(typed.HandleBatch, name, options), handle)
+	return inTransaction(t, t.define(typed.HandleBatch, name, handle, options), handle)
 }
 
 // HandleBatchSQL is [Topic.HandleBatch] with the *sql.Tx of [Topic.HandleSQL].
 func (t *Topic[T]) HandleBatchSQL(name string, handle func(ctx context.Context, tx *sql.Tx, ms []Received[T]) error, options ...HandlerOptions) Handler {
-	return inTransaction(t, t.define(typed.HandleBatchSQL, name, options), handle)
+	return inTransaction(t, t.define(typed.HandleBatchSQL, name, handle, options), handle)
 }
 
 // Publish returns a Handler that sends the whole topic to a broker, with all its event types and without
 // decoding. The packages under broker/ have the publishers.
 func (t *Topic[T]) Publish(name string, to outbox.Publisher, options ...HandlerOptions) Handler {
-	d := t.define(typed.Publish, name, options)
+	d := t.define(typed.Publish, name, nil, options)
 	d.Publisher = to
 	return Handler{typed.Seal(d)}
 }
@@ -193,8 +193,8 @@ func (h Handler) Cron(expression, timeZone string) Handler {
 	return Handler{typed.Seal(d)}
 }
 
-func (t *Topic[T]) define(kind typed.Kind, name string, options []HandlerOptions) typed.Definition {
-	d := typed.Definition{Kind: kind, Name: name, Topic: t.shared, Type: t.event.Type}
+func (t *Topic[T]) define(kind typed.Kind, name string, handle any, options []HandlerOptions) typed.Definition {
+	d := typed.Definition{Kind: kind, Name: name, Topic: t.shared, Type: t.event.Type, Source: sourceOf(handle)}
 	d.Decode = func(m outbox.Message) error {
 		_, err := t.Decode(m)
 		return err

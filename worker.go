@@ -80,6 +80,7 @@ type Worker struct {
 	pool    *pgxpool.Pool
 	options Options
 	plan    typed.Plan
+	sources map[string][]string // of each route's functions
 	current atomic.Pointer[run] // nil unless Run is running
 }
 
@@ -89,6 +90,15 @@ type run struct {
 	pool     *pgxpool.Pool // the relay's own
 	relay    *relay.Relay  // nil if brokers feed all handlers
 	hasInbox atomic.Bool   // Ready has found that handlers behind brokers can use it
+}
+
+func (r *run) isStopping() bool {
+	select {
+	case <-r.stopping:
+		return true
+	default:
+		return false
+	}
 }
 
 // NewWorker checks the handlers and options, and reports their problems together. It does not connect.
@@ -112,7 +122,7 @@ func NewWorker(pool *pgxpool.Pool, options Options, handlers ...Handler) (*Worke
 	if err := errors.Join(options.check(), planErr); err != nil {
 		return nil, fmt.Errorf("postrider: %w", err)
 	}
-	w := &Worker{pool: pool, options: options, plan: plan}
+	w := &Worker{pool: pool, options: options, plan: plan, sources: sourcesByRoute(plan, definitions)}
 	if _, err := w.newRelay(pool); err != nil {
 		return nil, fmt.Errorf("postrider: %w", err)
 	}
@@ -121,7 +131,8 @@ func NewWorker(pool *pgxpool.Pool, options Options, handlers ...Handler) (*Worke
 
 // Run runs the handlers until ctx ends, and then lets running calls finish. Wait for it to return
 // before you close the pool. It keeps running through outages, and waits for missing tables to be
-// created.
+// created. It does not start while another worker on the same pool has other functions under one of
+// its handlers' names.
 //
 // Run returns nil after a graceful shutdown, and a [*relay.UnsettledError] if some messages may be
 // resent. If a broker's consumer fails unrecoverably, Run stops the other handlers and returns that
@@ -142,6 +153,10 @@ func (w *Worker) Run(ctx context.Context) error {
 		return errors.New("postrider: the worker is running already")
 	}
 	defer w.current.Store(nil)
+	if err := w.claimNames(); err != nil {
+		return err
+	}
+	defer w.releaseNames()
 
 	var running sync.WaitGroup
 	var relayErr error
@@ -204,10 +219,8 @@ func (w *Worker) Ready(ctx context.Context) error {
 	if current == nil {
 		return errNotRunning
 	}
-	select {
-	case <-current.stopping:
+	if current.isStopping() {
 		return errors.New("the worker is stopping")
-	default:
 	}
 	if err := current.pool.Ping(ctx); err != nil {
 		return fmt.Errorf("the database does not answer: %w", err)

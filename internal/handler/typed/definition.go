@@ -87,6 +87,7 @@ type Definition struct {
 	Type    string
 	Options []Options
 	Ignored []string // types of its topic
+	Source  string   // where the user's function is written; empty without one
 
 	Schedules []relay.Schedule // without their topic and type
 	// Decode returns why a message does not fit the payload's type, or nil. It is nil for a Route.
