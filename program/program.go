@@ -48,8 +48,9 @@ type Options struct {
 	// databases from the result. After an error the previous list stays in effect. Run waits for a
 	// running call. The default is nil: the list never changes.
 	Reload func() (*config.Config, error)
-	// ChangeRoute is the flag --change-route. It allows changes to a stored route that are usually
-	// mistakes: replacing its destination with stdout:, or resetting its topics with the setting "to".
+	// ChangeRoute is the flag --change-route. It allows changes to a route that are usually mistakes:
+	// replacing its destination with stdout:, resetting its topics with the setting "to", or giving it
+	// the rows of another route's adopted table.
 	ChangeRoute bool
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/admin/storefindings"
 	"github.com/postrider/postrider/internal/postgres/adopted"
 	"github.com/postrider/postrider/internal/postgres/captured"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
@@ -45,6 +46,25 @@ func findAdopted(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOp
 		}
 	}
 	return nil
+}
+
+// AdoptedByRoute returns the names of the adopted tables that still exist, by their routes' current names.
+func AdoptedByRoute(ctx context.Context, db DB, schema Schema) (map[string]string, error) {
+	all, err := adopted.All(ctx, db, schema.Name())
+	if len(all) == 0 {
+		return nil, err
+	}
+	names, err := routenames.Read(ctx, Coverage(db, schema))
+	if err != nil {
+		return nil, err
+	}
+	tables := map[string]string{}
+	for _, t := range all {
+		if t.Source != "" {
+			tables[names.Current(t.Route)] = t.Source
+		}
+	}
+	return tables, nil
 }
 
 // wrongRouteFindings reports routes that send a table's rows while its own route has no relay.

@@ -123,7 +123,7 @@ type relayFlags struct {
 
 	MaxPollInterval *string `placeholder:"DURATION" help:"Longest pause between two polls after a silence, at most 1s (default: 250ms; 1s in a fleet or with notifications)."`
 
-	ChangeRoute bool `help:"Allow changes to an existing route that are usually mistakes: replacing its destination with stdout:, or resetting its topics with --to."`
+	ChangeRoute bool `help:"Allow changes to a route that are usually mistakes: replacing its destination with stdout:, resetting its topics with --to, or giving it the rows of another route's adopted table."`
 
 	HomeDatabase      *string `placeholder:"NAME" group:"fleet" help:"Database that stores the fleet's membership."`
 	RelaysPerDatabase *string `placeholder:"N" group:"fleet" help:"Number of relays that serve each database (default: 1)."`

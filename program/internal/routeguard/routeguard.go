@@ -1,13 +1,15 @@
 // Package routeguard finds settings that would change a stored route by accident.
 //
-// There are two such accidents. A relay with the destination stdout: prints messages that the
-// route should send. A relay with --to sends all topics, whatever the route did before.
+// There are three such accidents. A relay with the destination stdout: prints messages that the
+// route should send. A relay with --to sends all topics, whatever the route did before. And it
+// sends the rows of a table that was adopted for another route.
 // All other changes are written in a settings file or name another broker, and are allowed.
 // If the last lease left no record of the route, as with an older relay, that does not count against a relay.
 package routeguard
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,9 +48,10 @@ func FromFlag(c *config.Config) bool {
 	return len(c.Routes) == 1 && (c.Routes[0].At == "--to" || c.Routes[0].At == "POSTRIDER_TO")
 }
 
-// Check returns the first conflict of the settings with the stored routes, or nil.
-func Check(c *config.Config, s *admin.Status) *Conflict {
-	return cmp.Or(Diverts(c, s), widens(c, s))
+// Check returns the first conflict of the settings with the stored routes, or nil. adopted has the
+// names of the adopted tables, by their routes' current names.
+func Check(c *config.Config, s *admin.Status, adopted map[string]string) *Conflict {
+	return cmp.Or(Diverts(c, s), widens(c, s), takesAdopted(c, s, adopted))
 }
 
 // Diverts returns a conflict if the settings print a route that sends elsewhere, or nil.
@@ -133,6 +136,43 @@ func widens(c *config.Config, s *admin.Status) *Conflict {
 		Text: c.Routes[0].At + " would change route " + r.Name + ": it would send all topics instead of " + topics,
 		Next: []phrase.Step{phrase.Say("Start the relay with the configuration file that defines this route."), phrase.Say("If you want this change, add " + Flag + ".")},
 	}
+}
+
+// takesAdopted returns a conflict if --to would begin to send the rows of another route's table, or nil.
+func takesAdopted(c *config.Config, s *admin.Status, adopted map[string]string) *Conflict {
+	if !FromFlag(c) || Prints(c) {
+		return nil
+	}
+	name := c.Routes[0].Name
+	stored := s.Route(name)
+	if stored != nil {
+		name = stored.Name
+	}
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(adopted)), func(route string) bool { return route == name })
+	if len(others) == 0 || mayHaveSent(stored) {
+		return nil
+	}
+	own, table := others[0], adopted[others[0]]
+	var next []phrase.Step
+	if adopted[name] == "" {
+		next = append(next, phrase.Say("If this relay is for that table, add --route "+cmdline.Quote(own)+"."))
+	}
+	return &Conflict{
+		Text: c.Routes[0].At + " would let route " + name + " send the rows of table " + table + ", which was adopted for route " + own +
+			". It would neither wait for that table's switch nor mark its rows as sent, so they could be sent twice",
+		Next: append(next,
+			phrase.Say("For several routes, give each its own topics in a configuration file."),
+			phrase.Say("If route "+name+" should get these rows too, add "+Flag+".")),
+	}
+}
+
+// mayHaveSent is false only if the route has surely not sent to a destination other than stdout:. r may be nil.
+func mayHaveSent(r *admin.RouteStatus) bool {
+	if r == nil || len(r.Shards) == 0 {
+		return false
+	}
+	unrecorded := len(r.Destinations) == 0 && r.PausedBy != admin.PausedByAdopt
+	return unrecorded || elsewhere(r) != ""
 }
 
 func namesTopics(s admin.ShardStatus) bool {

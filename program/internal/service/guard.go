@@ -15,6 +15,8 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -49,11 +51,10 @@ func (g guard) admit(ctx context.Context, c *config.Config, db database.Database
 	if !prints && !routeguard.FromFlag(c) {
 		return store, nil
 	}
-	conflict, err := findConflict(ctx, c, db, routeguard.Check)
+	conflict, err := findConflictAtStart(ctx, c, db, store)
 	switch {
-	case err != nil && ctx.Err() == nil:
-		logger.Warn("cannot compare the configuration with the stored routes; the relay starts anyway", "error", err,
-			"fix", "check the routes with "+c.Command("route list"))
+	case err != nil && ctx.Err() == nil && !g.insist: // it could take no lease either, and the next start checks again
+		return nil, databases.AdminError(c, fmt.Errorf("compare the configuration with the stored routes: %w", err))
 	case conflict != nil && g.insist:
 		logger.Info("changing a stored route, as --change-route allows", "change", conflict.Text)
 	case conflict != nil:
@@ -65,19 +66,58 @@ func (g guard) admit(ctx context.Context, c *config.Config, db database.Database
 	return &printingStore{Store: store, config: c, db: db, stop: g.stop}, nil
 }
 
-// findConflict reads the stored routes, and returns what check says about them.
-func findConflict(ctx context.Context, c *config.Config, db database.Database, check func(*config.Config, *admin.Status) *routeguard.Conflict) (*routeguard.Conflict, error) {
+// findConflictAtStart looks for all conflicts that routeguard knows.
+func findConflictAtStart(ctx context.Context, c *config.Config, db database.Database, store relay.Store) (*routeguard.Conflict, error) {
+	s, err := readRoutes(ctx, db)
+	ctx, cancel := context.WithTimeout(ctx, guardTimeout)
+	defer cancel()
+	if err != nil { // a locked or damaged message table, or a missing privilege, must not stop the relay
+		s, err = readCursors(ctx, store.Coverage())
+	}
+	var adopted map[string]string
+	if adopting, ok := db.(database.Adopting); ok && err == nil {
+		adopted, err = adopting.AdoptedByRoute(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return routeguard.Check(c, &s, adopted), nil
+}
+
+// findDiversion returns a conflict if a printed route sends elsewhere.
+func findDiversion(ctx context.Context, c *config.Config, db database.Database) (*routeguard.Conflict, error) {
+	s, err := readRoutes(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+	return routeguard.Diverts(c, &s), nil
+}
+
+func readRoutes(ctx context.Context, db database.Database) (admin.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, guardTimeout)
 	defer cancel()
 	store, err := db.Admin(ctx, false)
 	if err != nil {
-		return nil, err
+		return admin.Status{}, err
 	}
-	s, err := admin.New(store).Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	return admin.New(store).Status(ctx, admin.StatusOptions{RoutesOnly: true})
+}
+
+// readCursors returns the routes with only their topics and destinations. It reads no more than each lease must.
+func readCursors(ctx context.Context, tables coverage.Reader) (s admin.Status, err error) {
+	names, err := routenames.Read(ctx, tables)
 	if err != nil {
-		return nil, err
+		return s, err
 	}
-	return check(c, &s), nil
+	cursors, err := tables.Cursors(ctx, coverage.AllShards, nil)
+	for _, c := range cursors {
+		name := names.Current(c.Route)
+		if s.Route(name) == nil {
+			s.Routes = append(s.Routes, admin.RouteStatus{Name: name, EarlierNames: names.Earlier(c.Route)})
+		}
+		s.Route(name).Add(admin.ShardStatus{Shard: c.Shard, Topics: c.Topics, To: c.To})
+	}
+	return s, err
 }
 
 func refusal(c *routeguard.Conflict) error {
@@ -139,7 +179,7 @@ func (s *printingStore) diverts(ctx context.Context) bool {
 	defer s.mu.Unlock()
 	if !s.refused && asked.Sub(s.looked) > guardValid {
 		s.looked = time.Now()
-		conflict, err := findConflict(ctx, s.config, s.db, routeguard.Diverts)
+		conflict, err := findDiversion(ctx, s.config, s.db)
 		s.doubt = nil
 		if databases.FaultOf(err) == 0 { // a known fault lasts, such as a missing privilege, or the store reports it too
 			s.doubt = err
@@ -196,7 +236,7 @@ func (f *fleetRelay) guardOthers(ctx context.Context) {
 			}
 			c := f.config.ForDatabase(name, d)
 			if db, _, err := open(ctx, c, database.Opening{}); err == nil { // the relay that serves it logs its troubles
-				conflict, _ := findConflict(ctx, c, db, routeguard.Diverts)
+				conflict, _ := findDiversion(ctx, c, db)
 				_ = db.Close() // it has only read
 				if conflict != nil {
 					f.refuse(name, refusal(conflict))

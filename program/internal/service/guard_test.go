@@ -3,11 +3,15 @@ package service
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
 )
@@ -45,6 +49,21 @@ func TestAPrintingRelayTakesNoShardAfterItsCheckTimedOut(t *testing.T) {
 		}
 		if store.granted != want {
 			t.Errorf("after %v, the relay took %d shards, want %d", lookErr, store.granted, want)
+		}
+	}
+}
+
+// The route's destination would get the messages of all topics.
+func TestToDoesNotWidenARouteAfterItsCheckTimedOut(t *testing.T) {
+	store := memstore.New(memstore.Options{Shards: 1})
+	if _, err := store.Acquire(t.Context(), storage.Claim{Route: "billing", Topics: []string{"orders"}, Owner: "other", TTL: time.Minute}); err != nil {
+		t.Fatal(err)
+	}
+	for route, want := range map[string]error{"billing": errRefused, "new": nil} {
+		c := &config.Config{Routes: []config.Route{{Name: route, At: "--to"}}}
+		_, err := guard{}.admit(t.Context(), c, unreadableRoutes{err: context.DeadlineExceeded}, store, slog.New(slog.DiscardHandler))
+		if !errors.Is(err, want) {
+			t.Errorf("route %s: got %v, want %v", route, err, want)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func (s *shop) store() relay.Store {
 	return store
 }
 
-// The grants of earlier versions suffice to record a route. With fewer, the relay still starts.
+// The grants of earlier versions suffice to record a route. With fewer, the relay still checks it, and starts.
 func TestRouteIsRecordedWithOlderGrants(t *testing.T) {
 	t.Parallel()
 	s := openShop(t, migratedPostgres(t))
@@ -126,8 +126,8 @@ func TestRouteIsRecordedWithOlderGrants(t *testing.T) {
 	limited.startRelay("--to", "stdout:").wantRefusal("route default sends to sqs://")
 
 	s.change(`REVOKE ALL ON postrider.member FROM ` + role)
+	limited.startRelay("--to", "stdout:").wantRefusal("route default sends to sqs://")
 	p = limited.startRelay("--to", "sqs://"+s.queue)
-	p.awaitLog("cannot compare the configuration with the stored routes")
 	s.enqueue(1)
 	s.receive(1)
 	p.stop()

@@ -274,9 +274,14 @@ func (p *DB) patient() *doctor.Postgres {
 	return described
 }
 
-// warnOfAdopted warns if a route takes all topics, and so sends the rows of a table that was adopted
-// for another route. Mostly --route is missing or mistyped. It also warns of message ids that
-// another database may make, too.
+// AdoptedByRoute implements database.Adopting.
+func (p *DB) AdoptedByRoute(ctx context.Context) (map[string]string, error) {
+	return postgres.AdoptedByRoute(ctx, p.db(), p.Schema)
+}
+
+// warnOfAdopted logs the faults of adopted and captured tables. It also warns if a route takes all
+// topics, and so sends the rows of a table that was adopted for another route. routeguard refuses that
+// unless the route sends already, or a file or the operator asks for it.
 func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
 	tables, err := adopted.All(ctx, p.db(), p.Schema.Name())
 	if err != nil && ctx.Err() == nil {
