@@ -48,9 +48,9 @@ type Config struct {
 	// ReadOnly makes every user a viewer.
 	ReadOnly bool
 	// HidePayloads names routes, or is "*" for all messages. The dashboard shows neither the payload
-	// nor the header values of a message with a topic of these routes, nor a handler's error or a webhook's
-	// response for it. A message stays hidden when its topic is later removed from the route. With any
-	// route, the payloads, header values and errors of all timers are hidden.
+	// nor the header values of a message with a topic of these routes, nor its errors. A message stays hidden
+	// when its topic is later removed from the route. With any route, the errors on the overview are hidden,
+	// and so are the payloads, header values and errors of all timers.
 	HidePayloads []string
 	// MaxAge is how long a message may wait before that is a problem. The default is
 	// 1 minute.

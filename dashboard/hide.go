@@ -4,13 +4,13 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"sync"
 
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/topics"
 )
@@ -26,9 +26,9 @@ type hidingStore struct {
 // message. It returns an empty string if the payload may be shown.
 type whyHidden func(at admin.Place, topic string, on ...string) string
 
-// rule reads the current and former topics of the hidden routes, which it gets from readRoutes if it needs
-// them. In doubt it hides: the name of a route may be misspelled, or its relay may not have started yet.
-func (s hidingStore) rule(ctx context.Context, readRoutes func() (admin.Status, error)) whyHidden {
+// rule reads the current and former topics of the hidden routes. In doubt it hides:
+// the name of a route may be misspelled, or its relay may not have started yet.
+func (s hidingStore) rule(ctx context.Context) whyHidden {
 	always := func(why string) whyHidden { return func(admin.Place, string, ...string) string { return why } }
 	if len(s.routes) == 0 {
 		return always("")
@@ -39,7 +39,7 @@ func (s hidingStore) rule(ctx context.Context, readRoutes func() (admin.Status, 
 	why := func(route string) string {
 		return "This dashboard is configured to hide the payloads of route " + route + "."
 	}
-	status, err := readRoutes()
+	status, err := s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
 	takes := make([]contract.TopicHistory, len(s.routes))
 	current := make([]string, len(s.routes)) // a hidden route may have been renamed
 	for i, name := range s.routes {
@@ -77,27 +77,18 @@ func (s hidingStore) topicsOf(ctx context.Context, route *admin.RouteStatus) (co
 	}, nil
 }
 
-// routeReader returns a function that reads a Status with only the routes, at most once.
-func (s hidingStore) routeReader(ctx context.Context) func() (admin.Status, error) {
-	return sync.OnceValues(func() (admin.Status, error) {
-		return s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
-	})
-}
-
 func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error) {
 	w, err := s.limitedStore.Scan(ctx, scan)
 	if err != nil || len(s.routes) == 0 || !slices.ContainsFunc(w.Items, func(m admin.Item) bool { return m.Error != "" }) {
 		return w, err
 	}
-	readRoutes := s.routeReader(ctx)
-	status, err := readRoutes()
-	hidden := s.rule(ctx, readRoutes)
+	hidden := s.rule(ctx)
 	for i := range w.Items {
 		if m := &w.Items[i]; hidden(m.Place, m.Topic, m.Route) != "" {
-			m.Error = adminview.HideError(status.Route(m.Route), m.Wait.Reason, m.Error)
+			m.Error = errortext.HideError(m.Wait.Reason, m.Error)
 		}
 	}
-	return w, err
+	return w, nil
 }
 
 func (s hidingStore) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
@@ -135,7 +126,7 @@ func (s hidingStore) hideInAudit(entries []admin.Entry) {
 
 // Contents leaves out hidden messages, so that no filter on headers or payloads finds them.
 func (s hidingStore) Contents(ctx context.Context, items []admin.Item, most int, each func(int64, map[string]string, []byte)) error {
-	why, hidden := s.rule(ctx, s.routeReader(ctx)), map[int64]bool{}
+	why, hidden := s.rule(ctx), map[int64]bool{}
 	for i := range items {
 		if m := &items[i]; why(m.Place, m.Topic, m.Route) != "" {
 			hidden[m.Seq] = true

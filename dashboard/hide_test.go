@@ -107,6 +107,10 @@ func withMarkers(t *testing.T, hide []string) (d *Dashboard, timerID string) {
 	}
 	time.Sleep(2 * time.Second)
 
+	// The handler's errors stay stored when its route becomes a webhook.
+	_, err = store.DB().ExecContext(ctx, "UPDATE postrider_cursor SET destination = 'https://hooks.example/h' WHERE route = 'h'")
+	check(err)
+
 	doctor := func(context.Context) ([]Check, error) {
 		return []Check{{Name: "routes", Level: "error", Text: markedAnswer}}, nil
 	}
@@ -185,7 +189,7 @@ func TestNoSearchFindsAHiddenError(t *testing.T) {
 		shows(t, d, "GET /messages?error="+inError, "hide some errors")
 		for _, search := range []string{"messages?error=", "failures?error="} {
 			lacks(t, d, "GET /api/v1/"+search+inError, `"route":"h"`)
-			shows(t, d, "GET /api/v1/"+search+"422", `"route":"r"`)
+			lacks(t, d, "GET /api/v1/"+search+"422", `"route":"r"`)
 		}
 	})
 }

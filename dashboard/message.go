@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/clean"
@@ -54,9 +55,8 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 	for _, r := range m.Routes {
 		on = append(on, r.Route)
 	}
-	readRoutes := d.store.routeReader(ctx)
 	if detail.Timer == nil { // Show returns either timers or messages
-		m.Hidden = d.store.rule(ctx, readRoutes)(detail.Place, m.Topic, on...)
+		m.Hidden = d.store.rule(ctx)(detail.Place, m.Topic, on...)
 		for _, other := range all[1:] {
 			m.SameID = append(m.SameID, other.Place)
 		}
@@ -64,8 +64,7 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 		m.Hidden = timersHidden
 	}
 	if m.Hidden != "" {
-		routes, _ := readRoutes() // the errors of an unknown route are hidden completely
-		m.hide(&routes)
+		m.hide()
 	}
 	return m, nil
 }
@@ -80,7 +79,7 @@ func (m message) Erased() bool { return m.Expires.Equal(stored.ErasedExpires) }
 func (message) ReplaceInOrder() string { return adminview.ReplaceInOrder }
 
 // hide removes the payload, the header values and what errors could quote of them.
-func (m *message) hide(routes *admin.Status) {
+func (m *message) hide() {
 	names := map[string]string{}
 	for name := range m.Headers {
 		names[name] = ""
@@ -88,11 +87,11 @@ func (m *message) hide(routes *admin.Status) {
 	m.Payload, m.PayloadText, m.Headers = []byte{}, nil, names
 	for i := range m.Routes {
 		r := &m.Routes[i]
-		r.Error = adminview.HideError(routes.Route(r.Route), r.Wait.Reason, r.Error)
+		r.Error = errortext.HideError(r.Wait.Reason, r.Error)
 	}
 	for i := range m.History.Attempts {
 		a := &m.History.Attempts[i]
-		a.Error = adminview.HideError(routes.Route(a.Route), waits.None, a.Error)
+		a.Error = errortext.HideError(waits.None, a.Error)
 	}
 }
 

@@ -1,13 +1,9 @@
 package adminview
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/waits"
-	"github.com/postrider/postrider/internal/transport/scheme"
 )
 
 // Hidden replaces a text that could quote a payload or a header.
@@ -19,24 +15,6 @@ func Hide(text string) string {
 		return ""
 	}
 	return Hidden
-}
-
-// HideError removes from an error of a route what could quote a payload: the response of a webhook's
-// receiver, and all that a handler has said. route is nil if it is not known.
-func HideError(route *admin.RouteStatus, reason waits.Reason, text string) string {
-	if route != nil && sendsToBroker(route) {
-		return errortext.HideReceiversWords(text)
-	}
-	return errortext.HideHandlersWords(reason, text)
-}
-
-// sendsToBroker is false in doubt, because a Go program can give a handler's route any destination, or none.
-func sendsToBroker(route *admin.RouteStatus) bool {
-	return len(route.Destinations) > 0 && !slices.ContainsFunc(route.Destinations, func(to string) bool {
-		prefix, _, _ := strings.Cut(to, ":")
-		_, known := scheme.Find(prefix)
-		return !known
-	})
 }
 
 // HideInStatus hides errors and tenants. It does so on all routes, because a Status does not say which
@@ -54,15 +32,15 @@ func HideInStatus(s *admin.Status) {
 	}
 	for i := range s.Routes {
 		r := &s.Routes[i]
-		r.LastError = HideError(r, r.LastReason, r.LastError)
+		r.LastError = errortext.HideError(r.LastReason, r.LastError)
 		for j := range r.Parked {
 			c := &r.Parked[j]
-			c.LastError = HideError(r, c.LastReason, c.LastError)
-			c.NoFunction = HideError(r, waits.NoFunction, c.NoFunction)
+			c.LastError = errortext.HideError(c.LastReason, c.LastError)
+			c.NoFunction = errortext.HideError(waits.NoFunction, c.NoFunction)
 		}
 		for j := range r.Troubles {
 			if t := &r.Troubles[j]; t.Class != "store" && t.Class != "disk" { // those are the database's errors
-				t.Error = HideError(r, waits.None, t.Error)
+				t.Error = errortext.HideError(waits.None, t.Error)
 			}
 		}
 	}

@@ -87,7 +87,7 @@ func TestGiveUpIsReadFromTheSentenceOrTheColumn(t *testing.T) {
 // These are the comparisons of 0.8.0.
 func TestNoReleaseFindsASentenceInAHandlersError(t *testing.T) {
 	beginnings := []string{leftCall, unleasedCall, waitsForTurn, waitsForDestination, waitsForTopic, topicDropped, givingUp}
-	anywhere := []string{snoozed, partlyCommitted, NoFunction}
+	anywhere := []string{snoozed, PartlyCommitted, NoFunction}
 	for _, words := range append(beginnings, anywhere...) {
 		for _, text := range []string{words, words + words, strings.ToUpper(words), "then " + words + `"x"`} {
 			row := Write(waits.Facts{}, text)
@@ -130,8 +130,8 @@ func TestHidingKeepsOnlyTheRelaysWords(t *testing.T) {
 		{waits.TopicDropped, topicDropped, topicDropped},
 		{waits.Topic, givingUpAfter("anna", waitsForTopic), waitsForTopic},
 	} {
-		got := HideHandlersWords(c.reason, c.text)
-		if again := HideHandlersWords(c.reason, got); got != c.want || again != got {
+		got := HideError(c.reason, c.text)
+		if again := HideError(c.reason, got); got != c.want || again != got {
 			t.Errorf("%q becomes %q and then %q, want %q", c.text, got, again, c.want)
 		}
 	}

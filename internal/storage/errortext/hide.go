@@ -16,9 +16,9 @@ var (
 	snoozeWords = regexp.MustCompile(snoozed + `[\d.hms]+:? ?`)
 )
 
-// HideHandlersWords keeps only the part of an error that says what the relay does with the message. A handler has no
-// say in that.
-func HideHandlersWords(reason waits.Reason, text string) string {
+// HideError keeps only the part of an error that says what the relay does with the message. The rest may quote the
+// payload, whatever the route's destination is today.
+func HideError(reason waits.Reason, text string) string {
 	if text == "" || reason.IsLeftCall() {
 		return text
 	}
@@ -29,7 +29,7 @@ func HideHandlersWords(reason waits.Reason, text string) string {
 	case waits.NoFunction: // a handler could write the rest
 		return snoozeWords.FindString(text) + NoFunction + " " + Hidden
 	case waits.Incomplete:
-		return Hidden + "; " + partlyCommitted
+		return Hidden + "; " + PartlyCommitted
 	case waits.Turn, waits.Outage:
 		kept = waitWords.FindString(text)
 	case waits.Snoozed:

@@ -23,7 +23,7 @@ const (
 		WHEN error_class = '' AND error LIKE '` + waitsForDestination + `%' THEN 'turn'
 		WHEN error_class = '' AND error LIKE '` + waitsForTurn + `%' THEN 'turn'
 		WHEN error_class = '' AND reason IN ('turn', 'outage') AND error LIKE '` + givingUp + `%waits for %' THEN reason
-		WHEN error LIKE '%` + partlyCommitted + `%' THEN 'incomplete'
+		WHEN error LIKE '%` + PartlyCommitted + `%' THEN 'incomplete'
 		WHEN error LIKE '%` + NoFunction + `%' THEN 'no_function'
 		WHEN error_class = '' AND error LIKE '%` + snoozed + `%' THEN 'snoozed'
 		ELSE '' END)`

@@ -47,8 +47,9 @@ const (
 // These can stand anywhere in an error.
 const (
 	// snoozed is part of the error of outbox.Snooze, whose package imports no internal one.
-	snoozed         = "snoozed for "
-	partlyCommitted = "a retry will skip it"
+	snoozed = "snoozed for "
+	// PartlyCommitted is part of the error of a handler that has committed halfway.
+	PartlyCommitted = "a retry will skip it"
 	// NoFunction begins the error for a message whose type a handler neither takes nor ignores.
 	NoFunction = "the handler has no function for"
 )
@@ -93,7 +94,7 @@ const escapedSpace = `\x20`
 
 var (
 	allOpenings = []string{leftCall, unleasedCall, waitsForTurn, waitsForDestination, waitsForTopic, topicDropped, givingUp}
-	allPhrases  = []string{snoozed, partlyCommitted, NoFunction}
+	allPhrases  = []string{snoozed, PartlyCommitted, NoFunction}
 
 	openings = anyOf(`^`, allOpenings, regexp.QuoteMeta)
 	phrases  = anyOf(``, allPhrases, regexp.QuoteMeta)

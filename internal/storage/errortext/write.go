@@ -58,7 +58,7 @@ func givingUpAfter(first, latest string) string {
 }
 
 // phraseOf has the words by which a reader knows a reason that has no sentence of its own.
-var phraseOf = map[waits.Reason]string{waits.Snoozed: snoozed, waits.NoFunction: NoFunction, waits.Incomplete: partlyCommitted}
+var phraseOf = map[waits.Reason]string{waits.Snoozed: snoozed, waits.NoFunction: NoFunction, waits.Incomplete: PartlyCommitted}
 
 // withOnlyPhraseOf escapes the phrases of other reasons. It adds the reason's own if the error lacks it, as one does
 // that was cut off.

@@ -22,7 +22,7 @@ import (
 type dashboardFlags struct {
 	ReadOnly        switchFlag `help:"Disable all actions in the dashboard."`
 	MaxAge          *string    `placeholder:"DURATION" help:"Report a problem when a message has waited longer than this (default: 1m)."`
-	HidePayloads    *string    `placeholder:"ROUTES" help:"Hide the payloads and handlers' errors of these comma-separated routes, or * for all. It also hides the content of all timers."`
+	HidePayloads    *string    `placeholder:"ROUTES" help:"Hide the payloads and errors of these comma-separated routes, or * for all. It also hides the content of all timers."`
 	TokenFile       *string    `placeholder:"FILE" help:"File with the operator token."`
 	ViewerTokenFile *string    `placeholder:"FILE" help:"File with the read-only token."`
 	UserHeader      *string    `placeholder:"HEADER" help:"Header in which your authenticating proxy sends the user name."`

@@ -28,7 +28,7 @@ type Patient struct {
 	MaxTransaction time.Duration
 	// ChangeRoute means that the settings may change a stored route.
 	ChangeRoute bool
-	// HidePayloads means that the report must not quote the errors of handlers, or anything else from a message.
+	// HidePayloads means that the report must not quote the errors of deliveries, or anything else from a message.
 	HidePayloads bool
 
 	// Unreachable says why the database does not answer. If it is set, Postgres, MySQL and SQLite are

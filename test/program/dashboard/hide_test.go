@@ -50,14 +50,14 @@ func TestHiddenAnswers(t *testing.T) {
 	for route, hidden := range map[string]bool{"*": true, "orders": true, "billing": false} {
 		c := newClient(t, o.Dashboard(dashboard.Config{HidePayloads: []string{route}, Doctor: doctor}))
 		for _, path := range []string{"messages", "messages?state=failed", "failures", "keys", "message?id=" + m.ID.String()} {
-			if all := c.api("GET /"+path, "", 200, "422 Unprocessable") + c.page(path, 200, "422"); strings.Contains(all, secret) == hidden {
+			if all := c.api("GET /"+path, "", 200) + c.page(path, 200); strings.Contains(all, secret) == hidden || strings.Contains(all, "422 Unprocessable") == hidden {
 				t.Errorf("hide %s: %s: the answer should be hidden: %v", route, path, hidden)
 			}
 		}
 		if found := c.api("GET /messages?error="+secret, "", 200); strings.Contains(found, m.ID.String()) == hidden {
 			t.Errorf("hide %s: a search finds %s", route, found)
 		}
-		if all := c.api("GET /status", "", 200, "422") + c.api("GET /doctor", "", 200, "422"); strings.Contains(all, secret) {
+		if all := c.api("GET /status", "", 200, "(hidden)") + c.api("GET /doctor", "", 200, "422"); strings.Contains(all, secret) {
 			t.Errorf("hide %s: %s", route, all)
 		}
 	}
