@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
 )
@@ -34,18 +35,27 @@ func (v *view) InGroup(g admin.Group) url.Values {
 }
 
 func (v *view) ForGroup(g admin.Group) buttons {
-	return v.buttons(address("actions", v.InGroup(g)), "", g.State)
+	b := v.buttons(address("actions", v.InGroup(g)), "", g.State)
+	if g.Reason == waits.Incomplete {
+		b.dropRetry()
+	}
+	return b
 }
 
 func (v *view) ForMessage(route string, at admin.Place, s admin.Standing) buttons {
 	b := v.buttons(link("actions", "route", route, "message", at, "state", s.State), "", s.State)
-	if s.ChangedAt.IsZero() { // it is not parked: it is pending and needs no retry, or it was never routed
-		b.Actions = slices.DeleteFunc(b.Actions, func(a admin.Action) bool { return a == admin.Retry })
+	isParked := !s.ChangedAt.IsZero() // otherwise it is pending and needs no retry, or it was never routed
+	if !isParked || s.Wait.Reason == waits.Incomplete {
+		b.dropRetry()
 	}
 	if s.Holds && v.User.Operator {
 		b.Actions = slices.Insert(b.Actions, 1, admin.Release)
 	}
 	return b
+}
+
+func (b *buttons) dropRetry() {
+	b.Actions = slices.DeleteFunc(b.Actions, func(a admin.Action) bool { return a == admin.Retry })
 }
 
 // ForTimer returns the button that discards one timer.

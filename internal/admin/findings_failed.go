@@ -3,7 +3,9 @@ package admin
 import (
 	"slices"
 
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/waits"
+	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 )
@@ -29,6 +31,10 @@ func (r routeCheck) failed() []Finding {
 	case f.Reason == waits.TopicDropped: // the store could not count them in time
 		f.advise(phrase.Say("Their topic was removed from the route. Find out which of them still have to be sent."),
 			r.command("list", "--state failed --group", "shows which of them no route has sent"))
+	case f.Reason == waits.Incomplete: // once these are gone, the other failures get their steps
+		selection := "--state failed " + cmdline.Flag("error", errortext.PartlyCommitted)
+		f.advise(r.command("list", selection, "shows the messages whose handler has committed only a part of its work"),
+			r.command("discard", selection, "after you have completed their work by hand: the later messages of their keys continue"))
 	case r.Held.Keys > 0:
 		f.advise(
 			r.command("list", "--state failed", "shows the messages and their errors"),

@@ -113,8 +113,12 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 	}
 	lines = stopped
 	if failed != nil {
+		repair := o.headCommand(failed, "retry", "after you have fixed the cause: keeps the key's order")
+		if failed.Head.Wait.Reason == waits.Incomplete {
+			repair = "    (Its handler has committed only a part of its work, and cannot run again. Complete that by hand first.)"
+		}
 		lines = append(lines, "A key whose first message (HEAD) has failed stays blocked until you act. For key "+phrase.Name(failed.Key)+", run one of these:",
-			o.headCommand(failed, "retry", "after you have fixed the cause: keeps the key's order"),
+			repair,
 			o.headCommand(failed, "release", "sends the later messages, and leaves this one failed"),
 			o.headCommand(failed, "discard", "sends the later messages, and never this one"))
 	}

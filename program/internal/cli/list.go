@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
@@ -305,7 +306,7 @@ func (o *office) printGroups(all admin.Groups, most int, wide bool, now time.Tim
 	if all.Partial {
 		lines = append(lines, "to count all: "+o.config.Command("list --group"))
 	}
-	if g := all.Groups[0]; g.State == outbox.StateFailed && g.Dropped == "" { // status has the steps for dropped messages
+	if g := all.Groups[0]; g.State == outbox.StateFailed && g.Dropped == "" && g.Reason != waits.Incomplete { // status has the steps for those
 		lines = append(lines, display.Safe("after you have fixed the first cause: "+o.config.Command("retry --route "+cmdline.Quote(g.Route)+" --cause "+g.Cause)))
 	}
 	return printLines(o.p.Stdout, lines...)
