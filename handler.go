@@ -83,10 +83,11 @@ type HandlerOptions struct {
 	Order relay.Order
 	// OnFailure is "hold", the default, with which a failed message blocks its key until an operator acts, or "release".
 	OnFailure relay.OnFailure
-	// Start says where a new handler begins: at the "beginning", the default, or "now".
+	// Start says where a new handler begins: at the "beginning", or "now". By default it is the beginning, but a handler that
+	// looks like an old one under a new name waits until it has Start or Continue.
 	Start relay.Start
-	// Continue is the old name of a renamed handler. Set it before the first start under the new name. The
-	// two names then share one position and one inbox, so a rolling deploy or a rollback repeats nothing.
+	// Continue is the old name of a renamed handler. The two names then share one position and one inbox, so a
+	// rolling deploy or a rollback repeats nothing.
 	Continue string
 	// TenantHeader names the header that identifies a message's tenant. Tenants take turns, so that one
 	// tenant's backlog does not delay the others.

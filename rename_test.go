@@ -75,7 +75,7 @@ func TestTheCommandForARemovedHandlerNamesTheSchema(t *testing.T) {
 	f.awaitOutcomes(w, 2, 0)
 	stop()
 
-	f.startWith(postrider.Options{Lease: time.Second}, orders.Handle("mail", bill))
+	f.startWith(postrider.Options{Lease: time.Second}, orders.Handle("mail", bill, postrider.HandlerOptions{Start: "now"}))
 	f.awaitLog(`run: postrider route remove billing --schema events"`)
 	f.awaitLog(`run: postrider route remove --schema events -- -export"`)
 }

@@ -117,7 +117,7 @@ type Route struct {
 	// Topics are patterns, as topics.Matcher accepts them.
 	Topics    []string
 	To        Destination
-	Start     string // "beginning" or "now"
+	Start     string // "beginning", "now", or empty for the default of relay.Route.Start
 	Continue  string // the route whose position a new route takes over; empty: none
 	Order     string // "key" or "none"
 	Encoding  string // "raw" or "base64"

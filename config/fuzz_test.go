@@ -80,12 +80,15 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 			topics = append(topics, plain(topic))
 		}
 		route := map[string]any{
-			"name": r.Name, "topics": topics, "to": plain(r.To.URL()), "start": r.Start, "order": r.Order, "encoding": r.Encoding, "fair_queue": r.FairQueue,
+			"name": r.Name, "topics": topics, "to": plain(r.To.URL()), "order": r.Order, "encoding": r.Encoding, "fair_queue": r.FairQueue,
 			"receipts": r.Receipts, "delete_printed": r.DeletePrinted, "on_failure": r.OnFailure, "inbox_retention": retained(r.InboxRetention), "rate": r.Rate, "total_rate": r.TotalRate, "concurrency": r.Concurrency, "publish_timeout": r.PublishTimeout.String(),
 			"retry": map[string]any{
 				"max_attempts": r.Retry.MaxAttempts, "initial": r.Retry.Initial.String(), "factor": r.Retry.Factor,
 				"max": r.Retry.Max.String(), "jitter": r.Retry.Jitter,
 			},
+		}
+		if r.Start != "" {
+			route["start"] = r.Start
 		}
 		if large := r.LargePayloads; large.To != "" {
 			keys := map[string]any{"to": plain(large.To), "above": large.Above.String(), "keep": retained(large.Keep)}

@@ -67,7 +67,7 @@ func (l *loader) routes(c *Config, leaseAt value) {
 
 func newRoute(at string) Route {
 	return Route{
-		Start: string(relay.StartBeginning), Order: string(relay.OrderKey), Encoding: "raw", OnFailure: string(relay.Hold),
+		Order: string(relay.OrderKey), Encoding: "raw", OnFailure: string(relay.Hold),
 		Retry: Retry{
 			MaxAttempts: defaults.MaxAttempts, Initial: defaults.RetryInitial, Factor: defaults.RetryFactor,
 			Max: defaults.RetryMax, Jitter: defaults.RetryJitter,

@@ -230,16 +230,21 @@ func TestLogSpeaksOfHandlers(t *testing.T) {
 		var log logFixture
 		store := memstore.New(memstore.Options{})
 		numbers(t, store, 1, "")
+		var routes []relay.Route
 		for _, route := range []relay.Route{
 			handlerRoute("billing", taking(0)),
 			handlerRoute("mail", func(context.Context, outbox.Message) error { return outbox.Unavailable(errAway) }),
 		} {
-			_, stop := start(t, relay.Config{Store: store, Logger: log.logger(), Routes: []relay.Route{route}})
+			routes = append(routes, route) // the second is added beside the first
+			_, stop := start(t, relay.Config{Store: store, Logger: log.logger(), Routes: routes})
 			time.Sleep(2 * time.Minute)
 			_ = stop()
 		}
+		_, stop := start(t, relay.Config{Store: store, Logger: log.logger(), Routes: handlersNamed("invoices")})
+		time.Sleep(time.Second)
+		_ = stop()
 		text := log.String()
-		if !strings.Contains(text, "new handler starts at the oldest") || !strings.Contains(text, "handler unavailable") || strings.Contains(text, "destination unavailable") {
+		if !strings.Contains(text, "new handler waits") || !strings.Contains(text, "handler unavailable") || strings.Contains(text, "destination unavailable") {
 			t.Errorf("the log:\n%s", text)
 		}
 	})

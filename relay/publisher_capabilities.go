@@ -16,6 +16,8 @@ type publisherCapabilities struct {
 	reopener outbox.Reopener           // an operator's retry reopens a destination that was given up
 	handler  contract.HandlerPublisher // the route takes its defaults from the inbox
 	namer    contract.RouteNamer       // it gives the default of Route.To
+
+	queryOmitter contract.QueryOmitter // two routes with the same Route.To may have different destinations
 }
 
 func resolvePublisher(p outbox.Publisher) (can publisherCapabilities) {
@@ -26,6 +28,7 @@ func resolvePublisher(p outbox.Publisher) (can publisherCapabilities) {
 	can.reopener, _ = wrap.As[outbox.Reopener](p)
 	can.namer, _ = wrap.As[contract.RouteNamer](p)
 	can.handler, _ = wrap.As[contract.HandlerPublisher](p)
+	can.queryOmitter, _ = wrap.As[contract.QueryOmitter](p)
 	return can
 }
 

@@ -3,67 +3,149 @@ package relay
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/coverage"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/relay/internal/incident"
+	"github.com/postrider/postrider/relay/internal/pacing"
 )
 
-// begin prepares the route's first call, and logs a warning if it will send messages again.
-func (r *route) begin(ctx context.Context) {
+// A new route gets all stored messages. If it is only an old one under a new name, it repeats that one's work. So a route that
+// looks like that is undecided: it takes no lease, and therefore has no cursor that would stand in the way of Route.Continue.
+// See "Route names" in docs/design/relay.md.
+
+// begin prepares the route's first call. It returns false if the route is still undecided when its work ends.
+func (r *route) begin(ctx context.Context) bool {
+	relay := r.relay
 	r.findOtherInboxes(ctx)
-	if r.Continue == "" && r.Start == StartBeginning {
-		r.warnOfRepeats(ctx)
+	if r.Continue == "" && !relay.explicit.start[r.Name] && r.To != coverage.Stdout {
+		r.checkName(ctx)
+	}
+	r.nameChecked.Store(true)
+	relay.nameChecks.Done()
+	if r.undecided.Load() != nil {
+		return r.awaitDecision(ctx)
+	}
+	// Once this route has a cursor, the next worker no longer sees that it was new. So the others' results are recorded first.
+	if !relay.subscriptions.wasKept(r.storedName) {
+		relay.nameChecks.Wait()
+	}
+	return true
+}
+
+// checkName sets route.undecided if the route must wait. For a new route, it tries until the store answers.
+func (r *route) checkName(ctx context.Context) {
+	relay, place := r.relay, incident.Route(r.Name)
+	defer relay.failing.Resumed(place)
+	var before []storage.Predecessor
+	count := func() (err error) {
+		ctx, cancel := context.WithTimeout(ctx, acquireTimeout)
+		defer cancel()
+		before, err = relay.config.Store.Before(ctx, r.storedName, r.Topics)
+		return err
+	}
+	err := relay.backoff.Do(ctx, count)
+	for failures := 1; ; failures++ {
+		if err == nil {
+			err = r.findOldName(ctx, before)
+		}
+		if err == nil || ctx.Err() != nil || relay.subscriptions.wasKept(r.storedName) {
+			return
+		}
+		relay.failing.Stalled(place, incident.UnknownRepeats, err)
+		relay.once.cannotBegin(err)
+		if backoff.Pause(ctx, pacing.StorePause(failures)) && !relay.backoff.Unavailable() {
+			err = count() // not through the backoff: a count that always fails must not delay the other routes' leases
+		}
 	}
 }
 
-// warnOfRepeats logs which messages will be sent again because the route has a new name.
-// A route that only prints must not get the advice to take another one's place.
-func (r *route) warnOfRepeats(ctx context.Context) {
-	if r.To == "stdout:" {
-		return
-	}
-	var before []storage.Predecessor
-	err := r.relay.backoff.Do(ctx, func() (err error) {
-		ctx, cancel := context.WithTimeout(ctx, acquireTimeout)
-		defer cancel()
-		before, err = r.relay.config.Store.Before(ctx, r.storedName, r.Topics)
-		return err
-	})
-	if err != nil {
-		if ctx.Err() == nil {
-			r.relay.failing.Stalled(incident.Route(r.Name), incident.UnknownRepeats, err)
-			r.relay.failing.Resumed(incident.Route(r.Name)) // the route begins in spite of the error
-		}
-		return
-	}
-	before = slices.DeleteFunc(before, func(p storage.Predecessor) bool { return p.Messages == 0 || r.relay.has(p.Route) })
-	if len(before) == 0 {
-		return
-	}
+// findOldName makes the route undecided if it may be one of those that have read its topics.
+func (r *route) findOldName(ctx context.Context, before []storage.Predecessor) (err error) {
+	relay, names := r.relay, r.relay.names
+	before = slices.DeleteFunc(before, func(p storage.Predecessor) bool { return p.Messages == 0 || relay.has(p.Route) })
 	slices.SortStableFunc(before, func(a, b storage.Predecessor) int { return cmp.Compare(b.Messages, a.Messages) })
+	ctx, cancel := context.WithTimeout(ctx, acquireTimeout+relay.config.Lease) // it may wait for the first heartbeat
+	defer cancel()
+	var similar *storage.Predecessor
 	for _, other := range before {
-		if !r.mayBeRenamed(ctx, other.Route) {
-			continue
+		switch found, err := r.likenessTo(ctx, other.Route); {
+		case err != nil:
+			return err
+		case found == looksRenamed:
+			if err := routenames.Suspect(ctx, relay.tables, r.Name, other.Route); err != nil {
+				return err
+			}
+			r.setUndecided(ctx, other.Route)
+			return nil
+		case found == destinationUnknown && similar == nil:
+			similar = &other
 		}
-		old := r.relay.currentName(ctx, other.Route)
-		remove := r.relay.config.Command("route remove " + cmdline.Operand(r.Name))
-		text := "new route starts at the oldest message, and sends again what another route has sent"
-		fix := fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route", old, remove)
-		if r.can.handler != nil {
-			text = "new handler starts at the oldest message; if it was only renamed, it repeats the work of its old name"
-			fix = "nothing, if this is an additional handler; otherwise stop its workers, set its option continue to the old name, " +
-				"and before you start them again, run: " + remove
-		}
-		r.log.Warn(text, "other", old, "messages", other.Messages, "fix", fix)
-		return
 	}
-	r.log.Info("new "+r.noun()+" starts at the oldest stored message", "messages", before[0].Messages,
-		"note", "if it was only renamed, it processes them again: see "+r.renameManual())
+	if len(before) > 0 { // another worker may have come to a different result since this one started
+		if names, err = routenames.Read(ctx, relay.tables); err != nil {
+			return err
+		}
+	}
+	switch old := names.Suspected(r.storedName); {
+	case old != "" && !relay.has(old):
+		r.setUndecided(ctx, old)
+	case similar != nil:
+		old, remove := relay.currentName(ctx, similar.Route), relay.config.Command("route remove "+cmdline.Operand(r.Name))
+		r.log.Warn("new route starts at the oldest message, and sends again what another route has sent", "other", old, "messages", similar.Messages,
+			"fix", fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route", old, remove))
+	case len(before) > 0:
+		r.log.Info("new "+r.noun()+" starts at the oldest stored message", "messages", before[0].Messages,
+			"note", "if it was only renamed, it processes them again: see "+r.renameManual())
+	}
+	return nil
+}
+
+// setUndecided makes the route wait. old is a stored name.
+func (r *route) setUndecided(ctx context.Context, old string) {
+	u := routenames.Undecided{Name: r.Name, Old: r.relay.currentName(ctx, old), IsHandler: r.can.handler != nil}
+	r.undecided.Store(&u)
+	ifRenamed, ifNew := u.Options()
+	r.log.Error("new "+r.noun()+" waits, because it may be only renamed, and would then repeat the work of its old name",
+		"other", u.Old, "fix", ifRenamed+" "+ifNew)
+}
+
+// awaitDecision returns true once another relay has begun the route. A single run does not wait for that.
+func (r *route) awaitDecision(ctx context.Context) bool {
+	if once := r.relay.once; once != nil {
+		for shard := range r.share.shards {
+			once.note(routeShard{r.Name, shard}, endUndecided)
+		}
+		return false
+	}
+	for backoff.Pause(ctx, r.relay.config.Lease) {
+		reading, cancel := context.WithTimeout(ctx, acquireTimeout)
+		cursors, _ := r.relay.tables.Cursors(reading, coverage.AllShards, []string{r.storedName}) // after an error, it asks again
+		cancel()
+		if len(cursors) > 0 {
+			r.undecided.Store(nil)
+			r.log.Info("another process has begun the " + r.noun() + ", so it waits no longer")
+			return true
+		}
+	}
+	return false
+}
+
+// undecidedRoutes returns the relay's routes that wait for Route.Continue or Route.Start.
+func (r *Relay) undecidedRoutes() (all []routenames.Undecided) {
+	for _, route := range r.running() {
+		if u := route.undecided.Load(); u != nil {
+			all = append(all, *u)
+		}
+	}
+	return all
 }
 
 // renameManual returns the section of the documentation that explains how to rename this kind of route.
@@ -74,36 +156,53 @@ func (r *route) renameManual() string {
 	return "docs/operate/routes.md#rename-a-route"
 }
 
-// mayBeRenamed reports whether the route may be another one under a new name. Several handlers or
-// destinations for one topic are usual, and each needs every message.
-func (r *route) mayBeRenamed(ctx context.Context, other string) bool {
-	stored := r.describedCursor(ctx, other)
-	if stored == nil {
-		return true
+// likeness says whether a new route may be another one under a new name.
+type likeness int8
+
+const (
+	looksSeparate      likeness = iota
+	destinationUnknown          // the two routes may have the same destination
+	looksRenamed
+)
+
+// likenessTo compares the route with one that has read its topics. Several handlers or destinations for one topic are
+// usual, and each needs every message.
+func (r *route) likenessTo(ctx context.Context, other string) (likeness, error) {
+	cursors, err := r.relay.tables.Cursors(ctx, coverage.AllShards, []string{other})
+	if err != nil {
+		return 0, fmt.Errorf("read the destination of route %q: %w", other, err)
+	}
+	var to string
+	for _, c := range cursors { // a route that ran only briefly may have had no lease on some shards
+		to = cmp.Or(to, c.To)
 	}
 	if r.can.handler != nil { // its destination has its name, so the two always differ
-		mayBeHandler := stored.To == "" || strings.HasPrefix(stored.To, "handler:")
-		return mayBeHandler && !r.relay.belongsToAnotherApplication(ctx, other)
+		if to != "" && !strings.HasPrefix(to, "handler:") {
+			return looksSeparate, nil
+		}
+		if another, err := r.relay.belongsToAnotherApplication(ctx, other); another || err != nil {
+			return looksSeparate, err
+		}
+		return looksRenamed, nil
 	}
-	return r.To == "" || stored.To == "" || stored.To == describeName(r.To)
+	switch {
+	case r.To == "" || to == "":
+		return destinationUnknown, nil
+	case to != describeName(r.To):
+		return looksSeparate, nil
+	case r.showsWholeDestination():
+		return looksRenamed, nil
+	}
+	return destinationUnknown, nil
 }
 
-// describedCursor returns a cursor of the route with this name, preferably one that records its destination.
-// A route that ran only briefly may have had no lease on some shards. It returns nil if it can read none.
-func (r *route) describedCursor(ctx context.Context, name string) (found *coverage.Cursor) {
-	ctx, cancel := context.WithTimeout(ctx, acquireTimeout)
-	defer cancel()
-	for shard := range r.share.shards {
-		stored, err := coverage.ReadCursor(ctx, r.relay.tables, shard, name)
-		if err != nil {
-			return nil
-		}
-		if stored != nil && stored.To != "" {
-			return stored
-		}
-		found = cmp.Or(found, stored)
-	}
-	return found
+// showsWholeDestination reports whether Route.To lacks at most a login. Webhooks often differ only in a secret part of their
+// URLs, and a publisher that was given a client does not know its host.
+func (r *route) showsWholeDestination() bool {
+	to := describeName(r.To)
+	afterLogin := to[strings.LastIndex(to, "@")+1:]
+	omitsQuery := r.can.queryOmitter != nil && r.can.queryOmitter.OmitsQuery()
+	return !omitsQuery && !strings.Contains(afterLogin, "[redacted]") && !strings.Contains(to, ":///")
 }
 
 // has reports whether the relay serves the route with this stored name.
@@ -114,27 +213,29 @@ func (r *Relay) has(stored string) bool {
 // belongsToAnotherApplication reports whether the workers that run a handler have nothing in common with this
 // one. In a rolling deploy, the previous version would also run the handlers that have kept their names.
 // If all handlers of this relay are new, nothing tells the two cases apart, and the result is false.
-func (r *Relay) belongsToAnotherApplication(ctx context.Context, handler string) bool {
+func (r *Relay) belongsToAnotherApplication(ctx context.Context, handler string) (bool, error) {
 	select {
 	case <-r.subscriptions.listed:
 	case <-ctx.Done():
-		return false
+		return false, ctx.Err()
 	}
 	members := r.subscriptions.members.Load()
 	kept := r.subscriptions.kept.Load()
-	if members == nil || kept == nil || len(*kept) == 0 {
-		return false
+	if kept != nil && len(*kept) == 0 {
+		return false, nil
 	}
-	isKept := func(name string) bool { return (*kept)[name] }
+	if members == nil || kept == nil {
+		return false, errors.New("the running workers and their handlers cannot be read")
+	}
 	running := false
 	for _, m := range *members {
 		if !slices.Contains(m.Routes, handler) {
 			continue
 		}
-		if slices.ContainsFunc(m.Routes, isKept) {
-			return false
+		if slices.ContainsFunc(m.Routes, r.subscriptions.wasKept) {
+			return false, nil
 		}
 		running = true
 	}
-	return running
+	return running, nil
 }

@@ -81,6 +81,9 @@ func (l *rosterWatch) chooseRoutes(members []storage.Member, isPaused map[string
 	l.self.Routes = []string{}
 	l.sending = map[string]string{}
 	for _, r := range l.relay.running() {
+		if r.undecided.Load() != nil { // it would keep shards from a relay that has start
+			continue
+		}
 		if isPaused[r.storedName] {
 			if !r.choice.Status().Yielded || len(peers[r.storedName]) == 0 {
 				l.self.Routes = append(l.self.Routes, r.storedName)

@@ -186,6 +186,13 @@ func (s *subscriptionWatch) noteKept(cursors []*coverage.Cursor, own map[string]
 	s.kept.Store(&kept)
 }
 
+// wasKept reports whether this route of the relay is known to have existed when the relay started. It waits for the first refresh.
+func (s *subscriptionWatch) wasKept(stored string) bool {
+	<-s.joined
+	kept := s.kept.Load()
+	return kept != nil && (*kept)[stored]
+}
+
 // update changes cursors. If that fails it tries each half, so that a locked row delays no other route.
 func (s *subscriptionWatch) update(ctx context.Context, shard int, routes []string, change func(*coverage.Cursor, int64)) error {
 	writing, cancel := context.WithDeadline(ctx, s.lastAnswer.Add(s.relay.config.Lease))

@@ -38,6 +38,9 @@ func (s *subscriptionWatch) warnOfRemoved(ctx context.Context, cursors []*covera
 			served[c.Route] = true
 		}
 	}
+	for _, u := range s.relay.undecidedRoutes() { // continue would need what a removal deletes
+		served[s.relay.names.Stored(u.Old)] = true
+	}
 	earlier := log.unservedSince
 	log.unservedSince = map[string]time.Time{}
 	for _, c := range cursors {

@@ -177,6 +177,12 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 // Applications do not need it.
 func (p *Publisher) RouteTo() string { return brokerurl.Shown(p.cfg.URL) }
 
+// OmitsQuery reports whether the URL has a query, which RouteTo leaves out. Applications do not need it.
+func (p *Publisher) OmitsQuery() bool {
+	address, _, _ := strings.Cut(p.cfg.URL, "#")
+	return strings.Contains(address, "?")
+}
+
 // Close closes the connections that are not in use. It always returns nil.
 func (p *Publisher) Close() error {
 	p.transport.CloseIdleConnections()

@@ -75,7 +75,7 @@ routes:
     values: a [destination](#destinations)
     description: Where the messages go.
   - key: start
-    default: '`beginning`'
+    default: '`beginning`, but a route that [looks renamed](../operate/routes.md#rename-a-route) waits'
     description: Whether a new route sends all stored messages or only new ones.
   - key: continue
     values: the route's previous name
@@ -256,7 +256,7 @@ dashboard:
     description: A longer wait is shown as a problem.
   - key: dashboard.hide_payloads
     values: routes, or `"*"`
-    description: '[Hides the payloads](../operate/dashboard.md#hide-payloads) and handlers'' errors of these routes'' topics.'
+    description: '[Hides the payloads](../operate/dashboard.md#hide-payloads) and errors of these routes'' topics.'
   - key: dashboard.token
     values: '16 characters or more'
     description: The operator token.

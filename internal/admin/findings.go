@@ -31,6 +31,7 @@ const (
 
 	KindDuplicate Kind = "duplicate" // two routes send a topic to the same destination
 	KindFairness  Kind = "fairness"  // a relay cannot set more of a backlog aside
+	KindUndecided Kind = "undecided" // a new route may be an old one under a new name, and waits for continue or start
 	KindInbox     Kind = "inbox"     // a consumer's transaction holds an inbox record for a long time, or waits for a lock
 
 	KindNoFunction Kind = "no_function" // a handler neither takes nor ignores the type of some messages
@@ -106,7 +107,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 	if slow := s.slowFigures(); len(slow) > 0 {
 		add(slowDatabase(slow))
 	}
-	for _, f := range slices.Concat(s.Found, s.fullDisk(), s.duplicates(), s.fairnessLimits(maxAge)) {
+	for _, f := range slices.Concat(s.Found, s.undecided(), s.fullDisk(), s.duplicates(), s.fairnessLimits(maxAge)) {
 		if !namesTimerHolder(f) {
 			add(f)
 		}
@@ -115,6 +116,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 	for i := range s.Routes {
 		check := routeCheck{RouteStatus: &s.Routes[i], now: s.At, maxAge: maxAge, diskFull: diskFull, noRelays: len(s.Relays) == 0}
 		check.hasSpares = s.hasSpares(s.Routes[i].Name)
+		check.mayBeRenamed = s.mayBeRenamed(s.Routes[i].Name)
 		for _, f := range check.findings() {
 			f.Route = s.Routes[i].Name
 			if f.Kind != KindStopped || !s.locked(f.Route) { // a relay sees only that it gets no answer

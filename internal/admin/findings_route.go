@@ -23,7 +23,8 @@ type routeCheck struct {
 	diskFull bool
 	noRelays bool // none runs, for any route
 
-	hasSpares bool // it has more relays than shards
+	hasSpares    bool // it has more relays than shards
+	mayBeRenamed bool // a new route waits, which may continue this one
 }
 
 // findings returns the route's findings, without its name.
@@ -223,6 +224,10 @@ func (r routeCheck) orphaned() Finding {
 		return f
 	}
 	f.describe(append(effect, r.scheduledLater(), phrase.Fact("If a "+r.sender()+" should be running, look for database errors in its log."))...)
+	if r.mayBeRenamed { // a removal would delete what continue needs
+		f.advise(phrase.Say("Resolve the problem of the new name first. With continue, it takes these messages over."))
+		return f
+	}
 	f.advise(append(r.howToStart(), r.howToRemove())...)
 	return f
 }

@@ -55,6 +55,7 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		if relay := &s.Relays[i]; relay.Owner == owner {
 			relay.Timers, relay.TimerError = r.Timers, r.TimerError
 			relay.Schedules, relay.ScheduleError = r.Schedules, r.ScheduleError
+			relay.Undecided = r.Undecided
 		}
 	}
 }

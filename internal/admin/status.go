@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/schedules"
@@ -251,6 +252,8 @@ type ShardStatus struct {
 	To string `json:"to,omitempty"`
 	// OnFailure is "release" or "hold", as the newest lease had it. It is empty if it is not known.
 	OnFailure string `json:"on_failure,omitempty"`
+	// Events are those of the newest worker's handler. It is nil if that ignores no event type, or if they are not known.
+	Events *contract.Events `json:"-"`
 }
 
 // Add adds a shard and its settings to the route.
@@ -290,6 +293,8 @@ type RelayStatus struct {
 	ScheduleError string `json:"schedule_error,omitempty" db:"-"`
 	// Schedules are those of its report. Applications do not need it: see Status.Schedules.
 	Schedules []schedules.Report `json:"-" db:"-"`
+	// Undecided are those of its report. Applications do not need it: see Status.Findings.
+	Undecided []routenames.Undecided `json:"-" db:"-"`
 }
 
 // StateCount counts the parked messages of one state.

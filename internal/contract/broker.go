@@ -15,6 +15,12 @@ type RouteNamer interface {
 	RouteTo() string
 }
 
+// QueryOmitter is an optional interface of an outbox.Publisher whose destination is stored without its query.
+type QueryOmitter interface {
+	// OmitsQuery reports whether the destination has a query.
+	OmitsQuery() bool
+}
+
 type denied struct{ error }
 
 func (d denied) Unwrap() error { return d.error }

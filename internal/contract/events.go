@@ -32,7 +32,7 @@ func (e Event) String() string {
 const OtherTypes = "*"
 
 // Events says what a typed handler does with each event. A nil Events takes every message. Relays store it in their
-// reports, as JSON.
+// reports and cursors, as JSON.
 type Events struct {
 	// Taken are the events that have a function.
 	Taken []Event `json:"taken"`

@@ -12,6 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage/backlog"
+	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/internal/storage/timerstatus"
@@ -21,7 +22,7 @@ import (
 
 const (
 	cursorsSQL = `SELECT route, shard, pos, topics, owner, lease_until > clock_timestamp(), CASE WHEN isfinite(lease_until) THEN lease_until END,
-			(SELECT coalesce(sum(upper(r) - lower(r)), 0)::bigint FROM unnest(unsettled) AS r), ` + describedSQL + `
+			(SELECT coalesce(sum(upper(r) - lower(r)), 0)::bigint FROM unnest(unsettled) AS r), ` + describedSQL + `, coalesce(coverage::text, '')
 		FROM {s}.cursor AS c ORDER BY route COLLATE "C", shard`
 
 	pausedRoutesSQL = `SELECT name, paused_at, paused_by, paused_note FROM {s}.route WHERE paused_at IS NOT NULL ORDER BY name COLLATE "C"`
@@ -176,13 +177,14 @@ func (r *statusReader) route(name string) *admin.RouteStatus {
 }
 
 func (r *statusReader) cursor(row pgx.CollectableRow) error {
-	var name, owner string
+	var name, owner, record string
 	var s admin.ShardStatus
 	var held bool
 	var until *time.Time
-	if err := row.Scan(&name, &s.Shard, &s.Position, &s.Topics, &owner, &held, &until, &s.Unsettled, &s.To, &s.OnFailure); err != nil {
+	if err := row.Scan(&name, &s.Shard, &s.Position, &s.Topics, &owner, &held, &until, &s.Unsettled, &s.To, &s.OnFailure, &record); err != nil {
 		return err
 	}
+	s.Events = coverage.EventsIn(record)
 	s.Tail, s.LeaseUntil = max(r.tails[s.Shard], s.Position), valueOrZero(until)
 	route := r.route(name)
 	if held {

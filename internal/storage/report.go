@@ -6,6 +6,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/schedules"
 )
 
@@ -30,6 +31,8 @@ type Report struct {
 	// Schedules are the relay's schedules. ScheduleError says why it fails to enqueue their runs.
 	Schedules     []schedules.Report `json:"schedules,omitempty"`
 	ScheduleError string             `json:"schedule_error,omitempty"`
+	// Undecided are the relay's routes that wait for the setting continue or start. The roster does not list them.
+	Undecided []routenames.Undecided `json:"undecided,omitempty"`
 }
 
 // Trouble is an ongoing series of errors that a relay reports about a route. The errors come

@@ -20,7 +20,7 @@ export interface HandlerOptions {
   order?: 'key' | 'none';
   /** Whether a failed message blocks the later messages of its key, or lets them pass. The default is 'hold'. */
   onFailure?: 'hold' | 'release';
-  /** Whether a new handler gets the stored messages too. The default is 'beginning'. */
+  /** Whether a new handler gets the stored messages too. By default it does, but one that looks renamed waits. */
   start?: 'beginning' | 'now';
   /** The header whose values take turns, so that one tenant cannot delay the others. */
   tenantHeader?: string;

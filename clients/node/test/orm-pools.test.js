@@ -43,7 +43,7 @@ async function checkProgress(t, name, d, most, options) {
     finished++;
   }
   await send(topic, messages);
-  const starting = start(t, d, ...['a', 'b'].map((suffix) => ({ name: `${topic}-${suffix}`, topics: [topic], handler, ...options })));
+  const starting = start(t, d, ...['a', 'b'].map((suffix) => ({ name: `${topic}-${suffix}`, topics: [topic], start: 'beginning', handler, ...options })));
   await until(() => assert.ok(running >= most));
   assert.equal(peak, most);
   assert.deepEqual(await starting, []);
@@ -72,7 +72,7 @@ describe('with a pool that the worker cannot see', { skip: isMysql }, () => {
         finished++;
       }
       await send(topic, 30);
-      const calls = group(['a', 'b'].map((suffix) => ({ name: `${topic}-${suffix}`, topics: [topic], handler })));
+      const calls = group(['a', 'b'].map((suffix) => ({ name: `${topic}-${suffix}`, topics: [topic], start: 'beginning', handler })));
       const d = { close: () => db.$client.end() };
       const logged = await start(t, d, ...calls.map((call) => ({ ...call, transaction: (run) => db.transaction(run) })));
       await until(() => assert.ok(running >= 9));

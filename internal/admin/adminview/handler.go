@@ -15,11 +15,10 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Handler is what the running workers report about a route's handler. The zero value is a route without one.
+// Handler is what its workers have reported or recorded about a route's handler. The zero value is a route without one.
 type Handler struct {
 	inboxes []string           // the names under which it may have recorded messages
-	events  []*contract.Events // of each worker that has reported
-	unsure  bool               // no worker runs, or one has not reported
+	events  []*contract.Events // of each worker that has reported, and if that is not enough, of each shard
 }
 
 // HandlerOf returns the handler of a route, which may be unknown to the Status.
@@ -41,19 +40,23 @@ func HandlerOf(s *admin.Status, route string) (h Handler) {
 	isSilent := func(worker admin.RelayStatus) bool {
 		return slices.Contains(worker.Routes, r.Name) && !slices.ContainsFunc(r.Traffic, func(t admin.RelayTraffic) bool { return t.Relay == worker.Owner })
 	}
-	h.unsure = h.Exists() && (h.events == nil || slices.ContainsFunc(s.Relays, isSilent))
+	if h.events == nil || slices.ContainsFunc(s.Relays, isSilent) {
+		for _, shard := range r.Shards {
+			h.events = append(h.events, shard.Events)
+		}
+	}
 	return h
 }
 
 // Exists reports whether the route has a handler.
 func (h Handler) Exists() bool { return h.inboxes != nil }
 
-// Ignores reports whether all running workers ignore a type, whose messages then get no inbox record. It is false if that
-// is not known. Earlier workers may have differed.
+// Ignores reports whether all running workers ignore a type, or else the last ones did. Its messages then get no inbox
+// record. It is false if that is not known. Earlier workers may have differed.
 func (h Handler) Ignores(topic, eventType string) bool {
 	event := contract.Event{Topic: topic, Type: eventType}
 	wants := func(events *contract.Events) bool { return !events.Ignores(event) }
-	return h.Exists() && !h.unsure && !slices.ContainsFunc(h.events, wants)
+	return h.events != nil && !slices.ContainsFunc(h.events, wants)
 }
 
 // Excuse corrects what a consumer's inbox says about a sent message that it lacks, if the handler ignores its type.

@@ -24,7 +24,12 @@ var (
 )
 
 func handlerWith(to string, workers ...admin.RelayTraffic) Handler {
-	s := admin.Status{Routes: []admin.RouteStatus{{Name: "mail", Destinations: []string{to}}}}
+	return handlerAfter(nil, to, workers...)
+}
+
+// handlerAfter is handlerWith for a route whose shard has recorded these events.
+func handlerAfter(recorded *contract.Events, to string, workers ...admin.RelayTraffic) Handler {
+	s := admin.Status{Routes: []admin.RouteStatus{{Name: "mail", Destinations: []string{to}, Shards: []admin.ShardStatus{{Events: recorded}}}}}
 	for _, report := range workers {
 		report.Relay = uuid.NewString()
 		s.Relays = append(s.Relays, admin.RelayStatus{Owner: report.Relay, Routes: []string{"mail"}})
@@ -40,13 +45,16 @@ func TestATypeIsIgnoredOnlyIfEveryWorkerSaysSo(t *testing.T) {
 		Handler
 		want bool
 	}{
-		"all ignore":          {handlerWith("handler:mail", ignoresRefund, ignoresRefund), true},
-		"its own destination": {handlerWith("the mailer", ignoresRefund), true},
-		"none ignores":        {handlerWith("handler:mail", takesAll), false},
-		"a rollout":           {handlerWith("handler:mail", ignoresRefund, takesAll), false},
-		"one has no report":   {handlerWith("handler:mail", ignoresRefund, silent), false},
-		"no worker":           {handlerWith("handler:mail"), false},
-		"a broker":            {handlerWith("kafka://broker/orders"), false},
+		"all ignore":           {handlerWith("handler:mail", ignoresRefund, ignoresRefund), true},
+		"its own destination":  {handlerWith("the mailer", ignoresRefund), true},
+		"none ignores":         {handlerWith("handler:mail", takesAll), false},
+		"a rollout":            {handlerWith("handler:mail", ignoresRefund, takesAll), false},
+		"one has no report":    {handlerWith("handler:mail", ignoresRefund, silent), false},
+		"no worker":            {handlerWith("handler:mail"), false},
+		"the last one ignored": {handlerAfter(ignoresRefund.Events, "handler:mail"), true},
+		"one is starting":      {handlerAfter(ignoresRefund.Events, "handler:mail", ignoresRefund, silent), true},
+		"a newer one takes it": {handlerAfter(ignoresRefund.Events, "handler:mail", takesAll), false},
+		"a broker":             {handlerWith("kafka://broker/orders"), false},
 	} {
 		if got := c.Ignores(refund.Topic, refund.Type); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)

@@ -37,7 +37,7 @@ type traits struct {
 
 // kinds has each kind of admin and storefindings.
 var kinds = map[admin.Kind]traits{
-	admin.KindLog: {}, admin.KindDisk: {}, admin.KindUnknown: {}, admin.KindDuplicate: {}, admin.KindInbox: {},
+	admin.KindLog: {}, admin.KindDisk: {}, admin.KindUnknown: {}, admin.KindDuplicate: {}, admin.KindInbox: {}, admin.KindUndecided: {},
 	"dropped": {}, "expired": {}, "printed": {}, "unchecked": {}, "unrecorded": {},
 	"adopted": {}, "captured": {}, "hidden": {}, kindReadOnly: {}, "slot": {}, "snapshot": {},
 	admin.KindLocked:        {obstacle: "stalled"},

@@ -32,7 +32,7 @@ const (
 	Handled    = "handled"
 	NotHandled = "not_handled"
 	NotTaken   = "not_taken" // the consumer need not handle the message
-	Ignored    = "ignored"   // every running worker of the route ignores the message's type
+	Ignored    = "ignored"   // the route's handler ignores the message's type
 	Erased     = "erased"    // the inbox lacks the message, and nothing can send it any more
 	Unknown    = "unknown"
 )

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
@@ -57,6 +58,19 @@ type record struct {
 
 	// DeletePrinted has the topics for which printing is an outcome in spite of Debug.
 	DeletePrinted []string `json:"delete_printed,omitempty"`
+	// Events are Subscriber.Events of the route's newest relay.
+	Events *contract.Events `json:"events,omitempty"`
+}
+
+// EventsIn returns the Subscriber.Events that a Cursor.Stored has. It returns nil for a corrupt one, which Decode reports.
+func EventsIn(stored string) *contract.Events {
+	var r struct {
+		Events *contract.Events `json:"events"`
+	}
+	if json.Unmarshal([]byte(stored), &r) != nil {
+		return nil
+	}
+	return r.Events
 }
 
 // Stdout is the destination that only prints.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
@@ -46,6 +47,8 @@ type Subscriber struct {
 	Debug     bool          // it only prints, which is no outcome beside real routes
 
 	DeletePrinted bool // printing its topics is an outcome in spite of Debug
+
+	Events *contract.Events // nil unless it has a handler that ignores event types
 }
 
 // Subscribe adds or renews the relay's subscription. tail is the shard's highest number.
@@ -94,6 +97,7 @@ func (c *Cursor) Configure(s Subscriber) {
 	own := c.subscription(s.Topics, nil, 0)
 	own.Topics, own.Lease = s.Topics, s.Lease.Microseconds()
 	c.record.Retention, c.record.Debug = s.Retention, c.record.Debug && s.Debug
+	c.record.Events = s.Events
 	c.configurePrinted(s, own)
 }
 

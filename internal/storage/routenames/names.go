@@ -12,7 +12,7 @@ import (
 	"strconv"
 )
 
-// Route is a route that has had several names, or is stored under another one than its own.
+// Route is a route that has had several names, is stored under another one than its own, or has been Undecided.
 type Route struct {
 	Stored string `json:"stored"`
 	// Name is the current name. Earlier are the others that lead to the route.
@@ -21,6 +21,8 @@ type Route struct {
 	// Inboxes are the inboxes beside Stored in which its handler may have recorded messages. It may have run as a separate
 	// route under these names, or an older relay may have moved it.
 	Inboxes []string `json:"inboxes,omitempty"`
+	// MayBe is the stored name of the route that this one may be under a new name; see Suspect.
+	MayBe string `json:"may_be,omitempty"`
 }
 
 func (r *Route) names() []string { return append([]string{r.Name}, r.Earlier...) }

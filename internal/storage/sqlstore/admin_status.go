@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/backlog"
+	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/statecount"
@@ -21,7 +22,7 @@ import (
 )
 
 const (
-	cursorsSQL      = `SELECT route, shard, pos, unsettled, topics, owner, expires > {now}, expires, ` + describedSQL + ` FROM postrider_cursor AS c ORDER BY route, shard`
+	cursorsSQL      = `SELECT route, shard, pos, unsettled, topics, owner, expires > {now}, expires, ` + describedSQL + `, coalesce(coverage, '') FROM postrider_cursor AS c ORDER BY route, shard`
 	pausedRoutesSQL = `SELECT name, paused_at, paused_by, paused_note FROM postrider_route WHERE paused_at IS NOT NULL ORDER BY name`
 	membersSQL      = `SELECT owner, routes, joined, expires FROM postrider_member WHERE expires > {now} ORDER BY owner`
 	nextTopicsSQL   = `SELECT topic, created_at FROM {log} WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
@@ -165,17 +166,18 @@ func decodeTopics(text string) (topics []string, err error) {
 // cursorStatus is a row of cursorsSQL.
 type cursorStatus struct {
 	admin.ShardStatus
-	route, owner, unsettled, topics string
-	held                            bool
-	expires                         int64
+	route, owner, unsettled, topics, record string
+	held                                    bool
+	expires                                 int64
 }
 
 func scanCursor(scan func(...any) error, c *cursorStatus) error {
-	return scan(&c.route, &c.Shard, &c.Position, &c.unsettled, &c.topics, &c.owner, &c.held, &c.expires, &c.To, &c.OnFailure)
+	return scan(&c.route, &c.Shard, &c.Position, &c.unsettled, &c.topics, &c.owner, &c.held, &c.expires, &c.To, &c.OnFailure, &c.record)
 }
 
 func (r *statusReader) cursor(c *cursorStatus) error {
 	name, s := c.route, c.ShardStatus
+	s.Events = coverage.EventsIn(c.record)
 	set, err := decodeNumbers(c.unsettled)
 	if err != nil {
 		return fmt.Errorf("the saved position of route %q, shard %d, is corrupt: %w", name, s.Shard, err)

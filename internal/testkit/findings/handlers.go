@@ -5,6 +5,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
@@ -23,5 +24,10 @@ func handlerExamples() []Example {
 		example("messages have failed for lack of a function", route("print-label", handler,
 			counted(admin.StateCount{State: outbox.StateFailed, Count: 2, Oldest: ago(3 * time.Hour), LastError: noFunction, LastReason: waits.NoFunction}))),
 		example("messages were given up", route("charge-card", handler, givenUp)),
+		example("a handler has committed halfway", route("book-room", handler,
+			counted(admin.StateCount{State: outbox.StateFailed, Count: 1, Oldest: ago(time.Hour), LastError: contract.ErrIncomplete.Error(), LastReason: waits.Incomplete}))),
+		example("a new handler may be a renamed one", route("bill-customer", handler)).with(func(s *admin.Status) {
+			s.Relays[0].Undecided = []routenames.Undecided{{Name: "send-invoice", Old: "bill-customer", IsHandler: true}}
+		}),
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/storage/coverage"
 	"github.com/postrider/postrider/internal/storage/routenames"
 	"github.com/postrider/postrider/internal/storage/statecount"
 	"github.com/postrider/postrider/internal/storage/timerstatus"
@@ -71,6 +72,7 @@ func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.Rou
 			continue
 		}
 		one := admin.ShardStatus{Shard: shard, Topics: slices.Clone(c.topics), Position: c.pos, Tail: int64(len(s.shards[shard])), Unsettled: c.unsettled.Len()}
+		one.Events = coverage.EventsIn(c.coverage)
 		if c.owner != "" {
 			one.LeaseUntil = c.expires
 			if now.Before(c.expires) {

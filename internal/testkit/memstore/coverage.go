@@ -56,7 +56,7 @@ func (t coverageTables) Cursors(_ context.Context, shard int, routes []string) (
 
 func (c *cursor) covered(at cursorKey) *coverage.Cursor {
 	now := time.Now()
-	return &coverage.Cursor{Route: at.route, Shard: at.shard, Topics: c.topics, TopicsFrom: c.topicsFrom, Started: c.started, Pos: c.pos,
+	return &coverage.Cursor{Route: at.route, Shard: at.shard, Topics: c.topics, TopicsFrom: c.topicsFrom, Started: c.started, Pos: c.pos, To: c.to,
 		Unsettled: coverage.SetOf(c.unsettled), Held: c.owner != "" && now.Before(c.expires), Now: now.UnixMicro(), Stored: c.coverage}
 }
 

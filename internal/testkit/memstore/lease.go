@@ -35,6 +35,7 @@ type cursor struct {
 
 	inboxRetention time.Duration // of the last claim
 	hold           bool          // likewise
+	to             string        // likewise
 
 	topicsFrom int64 // the present topics hold for messages after this number
 	started    int64 // the route began after this number
@@ -114,7 +115,7 @@ func (s *Store) Acquire(ctx context.Context, claim storage.Claim) (storage.Lease
 		return nil, fmt.Errorf("memstore: %w", err)
 	}
 	c.inboxRetention = claim.InboxRetention
-	c.hold = claim.Hold
+	c.hold, c.to = claim.Hold, claim.To
 	c.prepareForLease(claim.Hold)
 	l := &lease{
 		store: s, cursor: c, claim: claim, takesTopic: c.takesTopic, token: c.token, deadline: now.Add(claim.TTL),

@@ -52,7 +52,7 @@ routes:
   - name: orders             # keep it: progress is stored under this name
     topics: [orders, "billing.*"]
     to: sqs://orders
-    start: beginning         # for a new route: beginning or now
+    #start: beginning        # for a new route: beginning or now
     #continue: default       # continue from that route's position
     order: key               # key or none
     on_failure: hold         # hold or release later messages of the key

@@ -50,7 +50,7 @@ func (*verifyCommand) Help() string {
 
 Unsent messages, and those older than the inbox's retention, do not count as missing. If the consumer subscribes to only some topics, give them with --topic. --since also selects messages that were scheduled for that time or later.
 
-Ignored types have no inbox record, and are counted separately. A handler's running workers report them. Without one, or for a consumer behind a broker, give them with --ignore.
+Ignored types have no inbox record, and are counted separately. Those of a handler are known. For a consumer behind a broker, give them with --ignore.
 
 If the configuration file lists the consumer, it supplies the route, inbox, topics, ignored types, start and retention.
 
@@ -301,7 +301,7 @@ func (v *verifyCommand) print(o *office, r *verify.Report, inbox string) error {
 // whyMissing says where to look for the cause.
 func whyMissing(r *verify.Report) string {
 	if r.Handler {
-		return "A worker may have ignored their types. Only types that all running workers ignore are left out; if none is running, give them with --ignore."
+		return "An earlier worker may have ignored their types. Only types that all present workers ignore are left out."
 	}
 	return "First check the consumer's log and its dead letters. If it ignores their types, give those with --ignore."
 }

@@ -62,7 +62,7 @@ type Check struct {
 	Route, Consumer string
 	// Takes reports whether the consumer takes a topic.
 	Takes func(topic string) bool
-	// Ignores are types that the consumer ignores. Workers report those of the route's own handler.
+	// Ignores are types that the consumer ignores. The store knows those of the route's own handler.
 	Ignores []string
 	// Filter selects by Key, KeyPrefix, Type, Header and Payload. Its other fields are ignored.
 	Filter admin.Filter

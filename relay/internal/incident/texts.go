@@ -9,7 +9,7 @@ const (
 	Resharding      = "shards are being added, so nothing is sent; the relay starts automatically afterwards"
 	NoTables        = "cannot read the outbox tables, so nothing is sent; retrying automatically"
 	NoNames         = "cannot read or record the routes' names, so the messages wait; retrying automatically"
-	UnknownRepeats  = "cannot check whether the messages were already sent under another name; starting anyway"
+	UnknownRepeats  = "cannot check whether the messages were already sent under another name, so they wait; retrying automatically"
 )
 
 const (
@@ -33,7 +33,7 @@ func fixOf(text string, command func(words string) string) string {
 	case NoTables:
 		return "check the database's URL and the user's privileges with " + command("doctor")
 	case UnknownRepeats:
-		return "if this is a new name for an old route or handler, see docs/operate/routes.md#rename-a-route"
+		return CheckDatabase(command) + "; a route or handler with the setting start or continue needs no check"
 	case databaseUnreachable:
 		return "check the database and the network; the relay reconnects automatically"
 	}

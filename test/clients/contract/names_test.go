@@ -40,10 +40,14 @@ func TestRenamedAndRemovedHandlers(t *testing.T) {
 func renameBilling(v variant, db *database, old *worker) (updated *worker) {
 	invoices := handler{Name: "invoices", Topic: "billing"}
 	mistaken := v.start(db, description{Handlers: []handler{invoices}})
-	mistaken.awaitLog("only renamed", "billing", "continue")
-	db.awaitSent("invoices", 1)
+	mistaken.awaitLog("only renamed", "continue: billing", "start: beginning")
+	mistaken.awaitNotReady()
+	eventually(db.t, "status names both options", func() error {
+		code, status, _ := programs.Run(db.t, programs.Environment(db.t, "POSTRIDER_DB="+db.url), binary(), "status", "--check")
+		return programs.Unless(code == 1 && strings.Contains(status, "continue: billing") && strings.Contains(status, "start: beginning"), "status says\n%s", status)
+	})
 	mistaken.stop()
-	mistaken.followRemoval(db, "only renamed")
+	check(db.t, db.has(0, "SELECT count(*) FROM @cursor WHERE route = 'invoices'"))
 
 	invoices.Continue = "billing"
 	updated = v.start(db, description{LeaseMS: 2000, Handlers: []handler{invoices}})

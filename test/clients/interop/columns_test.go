@@ -151,7 +151,7 @@ func echoInGo(t *testing.T, pool *pgxpool.Pool) {
 	echo := samples.Handle("go", func(ctx context.Context, tx pgx.Tx, m postrider.Received[sample]) error {
 		_, err := tx.Exec(ctx, "INSERT INTO echoes VALUES ('go', $1)", m.Data)
 		return err
-	}, postrider.HandlerOptions{MaxAttempts: 1})
+	}, postrider.HandlerOptions{MaxAttempts: 1, Start: "beginning"})
 	result := make(chan error)
 	go func() { result <- postrider.Work(t.Context(), pool, postrider.Options{}, echo) }()
 	t.Cleanup(func() { check(t, <-result) })

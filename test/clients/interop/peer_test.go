@@ -66,7 +66,7 @@ func startGo(t *testing.T, pool *pgxpool.Pool, redisURL string) {
 	go func() {
 		result <- postrider.Work(t.Context(), pool, postrider.Options{},
 			orders.Publish("stream", publisher),
-			summarize(orders, "go-direct", postrider.HandlerOptions{MaxAttempts: 1}),
+			summarize(orders, "go-direct", postrider.HandlerOptions{MaxAttempts: 1, Start: "beginning"}),
 			summarize(refunds, "go-direct"),
 			summarize(orders, "go-broker").From(consumer),
 			summarize(refunds, "go-broker"),

@@ -113,6 +113,22 @@ func (d deploy) run(w *world) {
 	})
 }
 
+// forgetContinue starts a relay that has the first route under a new name, without Continue. That relay never becomes
+// ready, so the others go on, and it is killed.
+type forgetContinue struct{ For time.Duration }
+
+func (f forgetContinue) run(w *world) {
+	w.deploying.do(func() {
+		config := slices.Clone(w.config())
+		config[0].Off, config[0].LacksContinue = true, true
+		w.locked(func() { w.handOver(w.scale(f.For)) })
+		p := w.start(lifetime{routes: config})
+		w.sleep(f.For)
+		p.kill()
+		<-p.exited
+	})
+}
+
 func (w *world) roll(config []route, replicas []*replica, overlap time.Duration) {
 	for _, r := range replicas {
 		r.changing.do(func() {

@@ -21,7 +21,19 @@ func rollOut(change string) step {
 	return step{10 * time.Second, deploy{Change: change, Overlap: 3 * time.Second}}
 }
 
+// renamedInTheEnd returns a plan in which a rename lacks Continue twice, and then has it.
+func renamedInTheEnd(settings relay.Route, m mode) plan {
+	return plan{Shards: 2, Relays: 2, Routes: oneRoute(settings, m, receiver{}), Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 40, Keys: 10, Over: 40 * time.Second}},
+		{10 * time.Second, forgetContinue{For: 5 * time.Second}},
+		{20 * time.Second, forgetContinue{For: 5 * time.Second}},
+		{30 * time.Second, deploy{Change: "Continue", Overlap: 3 * time.Second}},
+	}}
+}
+
 var deployPlans = []directed{
+	{name: "renamed-handler-lacks-continue", on: onMemory, plan: renamedInTheEnd(relay.Route{}, handler)},
+	{name: "renamed-route-lacks-continue", on: onMemory, plan: renamedInTheEnd(relay.Route{To: "sqs://orders"}, batches)},
 	{name: "long-handlers-outlast-a-deploy", long: true, plan: amongLongCalls(handler, 2, 35*time.Second, rollOut("To"))},
 	{name: "long-handlers-outlast-a-change-of-topics", long: true, plan: amongLongCalls(handler, 2, 35*time.Second, rollOut("Topics"))},
 	{name: "long-handlers-outlast-the-drain", on: onMemory, plan: amongLongCalls(handler, 2, 0, rollOut("To"))},

@@ -78,6 +78,7 @@ type route struct {
 	GiveUp         giveUpFunction // likewise
 	LacksAddedType bool           // likewise: it has no function for addedType
 	Off            bool           // relays do not serve it
+	LacksContinue  bool           // with Off: they have it under a new name, which must wait
 	Receiver       receiver
 	Schedules      []schedule // of the relays that serve it
 }

@@ -133,10 +133,12 @@ func (p *process) config(s relay.Store) relay.Config {
 		c.Schedules = append(c.Schedules, relay.Schedule{Topic: s.Topic, Cron: w.expression(s)})
 	}
 	for i, r := range p.routes {
-		if r.Off {
+		s := r.Settings
+		if r.LacksContinue {
+			s.Name += "x"
+		} else if r.Off {
 			continue
 		}
-		s := r.Settings
 		s.Publisher = newPublisher(p, i)
 		s.Rate /= w.scale(time.Second).Seconds()
 		s.TotalRate /= w.scale(time.Second).Seconds()

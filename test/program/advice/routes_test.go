@@ -12,6 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/test/internal/redisserver"
 )
 
@@ -71,6 +72,7 @@ func duplicate(route string) func(*fixture) {
 	return func(f *fixture) {
 		f.placeholders = map[string]string{"NAME": route}
 		f.serve("shop", "orders")
+		f.start = relay.StartBeginning
 		f.serveTo("kafka://broker.example/shop", route, "orders")
 		f.enqueue("orders", "good-1")
 		f.await(states{"shop/good-1": sent, route + "/good-1": sent, bystander + "/good-1": sent})
@@ -117,6 +119,11 @@ func routeIncidents() []incident {
 			fixes: map[string]fix{
 				"retry --route --state failed --error": {before: fixCause, changes: states{"shop/bad-1": sent}, alsoEnds: []problem{onShop(admin.KindFailed)}},
 			},
+		},
+		{
+			name: "committed halfway", stage: reject(outbox.Permanent(contract.ErrIncomplete), failed), problem: onShop(admin.KindFailed),
+			shows: map[string][]string{"list --route --state failed --error": {"bad-1"}},
+			fixes: map[string]fix{"discard --route --state failed --error": {changes: states{"shop/bad-1": discarded}}},
 		},
 		{
 			name: "outage", stage: reject(errOutage, pending), problem: onShop(admin.KindAway),

@@ -1,18 +1,18 @@
 package cli_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
 
-// A relay without --route creates a second route. The advice of status undoes that, and loses nothing.
+// A relay without --route would create a second route. It is refused once the first has sent a message. Otherwise the
+// advice of status undoes that, and loses nothing.
 func TestForgottenRouteFlag(t *testing.T) {
 	onOne(t, func(t *testing.T, db string) {
 		s := openShop(t, db)
-		relay := func(args ...string) {
-			s.world().run(t, append([]string{"relay", "--once", "--db", db, "--to", "sqs://" + s.queue}, args...)...).wantExit(0)
-		}
-		s.enqueue(1)
+		once := []string{"relay", "--once", "--db", db, "--to", "sqs://" + s.queue}
+		relay := func(args ...string) { s.world().run(t, slices.Concat(once, args)...).wantExit(0) }
 		relay("--route", "orders")
 		relay()
 		const text = "it has the same destination as route orders"
@@ -27,5 +27,7 @@ func TestForgottenRouteFlag(t *testing.T) {
 		relay("--route", "orders")
 		s.receive(3)
 		s.fails(0, []string{"status", "--check", "--once"}, "No problems.")
+
+		s.world().run(t, once...).wantExit(1, "continue: orders", "start: beginning")
 	})
 }

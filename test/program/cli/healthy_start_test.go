@@ -131,11 +131,9 @@ func checkHealthyRelays(t *testing.T, db healthyDatabase) {
 	deliver()
 	stop(restarted)
 
-	// The same destination under a new name gets duplicates, which is worth a warning.
-	renamed := world{}.start(t, "relay", "--db", db.relay, "--http", "off", "--route", "renamed", "--to", destination("orders"))
-	if line := renamed.awaitLog("new route starts"); !strings.Contains(line, "level=WARN") || !strings.Contains(line, "continue: orders") {
-		t.Errorf("after a rename: %s", line)
-	}
+	// The same destination under a new name would get duplicates.
+	renamed := world{}.start(t, "relay", "--db", db.relay, "--http", "127.0.0.1:0", "--route", "renamed", "--to", destination("orders"))
+	await(t, renamed.monitor()+"/readyz", http.StatusServiceUnavailable, "continue: orders")
 	renamed.signal(syscall.SIGTERM)
 	renamed.wantExit(0)
 }
@@ -144,13 +142,8 @@ func checkHealthyRelays(t *testing.T, db healthyDatabase) {
 func checkHealthyWorkers(t *testing.T, db healthyDatabase) {
 	wantNothingAlarming(t, logOfWorker(t, db.relay, "billing", "{}"))
 
-	// Billing has stopped, so this may be a rename, which would repeat its effects.
-	log := logOfWorker(t, db.relay, "mail", "{}")
-	renameWarning := regexp.MustCompile(`.*"warn".*repeats the work of its old name.*`)
-	if n := len(renameWarning.FindAllString(log, -1)); n != 1 {
-		t.Errorf("%d warnings of a rename in:\n%s", n, log)
-	}
-	wantNothingAlarming(t, renameWarning.ReplaceAllString(log, ""))
+	// Billing has stopped, so without start this may be a rename.
+	wantNothingAlarming(t, logOfWorker(t, db.relay, "mail", `{"start":"beginning"}`))
 
 	// A renamed handler looks into its old inbox. It also works if its login may not.
 	world{}.run(t, "send", "--db", db.owner, "--topic", "orders", "--payload", "{}").wantExit(0)

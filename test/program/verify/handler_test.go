@@ -88,13 +88,13 @@ func TestIgnoredMessagesAreMissingOnlyOnceTheyHaveAFunction(t *testing.T) {
 	s.prints("show --json "+refund.String(), `"ignored"`)
 
 	stop()
-	s.prints("verify", "has not handled 1 message", "if none is running, give them with --ignore")
-	s.run(1, "--check")
-	s.run(0, "--check", "--ignore", "order.refunded")
-	s.prints("show "+refund.String(), "has no record of it", "may have ignored its type")
+	s.run(0, "--check")
+	s.prints("show "+refund.String(), "the handler ignores its type")
 
 	s.work(placed.Handle(consumer, succeed), refunded.Handle(consumer, succeed))
 	s.prints("verify", "has not handled 1 message", "may have ignored their types")
+	s.run(1, "--check")
+	s.run(0, "--check", "--ignore", "order.refunded")
 	s.prints("show "+refund.String(), "has no record of it", "A replay reaches the handler")
 	s.finds([]uuid.UUID{refund}, "--replay", "--yes")
 	s.prints("verify", "2 handled")

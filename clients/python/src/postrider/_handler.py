@@ -40,7 +40,7 @@ class HandlerOptions(CronOptions, total=False):
     total_rate: float  # messages per second in all processes
     order: Literal["key", "none"]
     on_failure: Literal["release", "hold"]
-    start: Literal["beginning", "now"]
+    start: Literal["beginning", "now"]  # of a new handler; the beginning, but one that looks renamed waits
     tenant_header: str
     inbox_retention: timedelta | float
     route: Mapping[str, object]  # further keys of a route in the configuration file

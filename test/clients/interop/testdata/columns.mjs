@@ -30,4 +30,4 @@ const json = (data) => JSON.stringify(data, (_, value) => (typeof value === 'big
 const samples = topic('samples', Sample, { type: 'created' });
 const echo = samples.handle('node', (tx, { data }) => tx.query("INSERT INTO echoes VALUES ('node', $1)", [json(data)]));
 const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
-await work({ pool, binary: process.env.BINARY, maxAttempts: 1, handlers: [echo] });
+await work({ pool, binary: process.env.BINARY, maxAttempts: 1, start: 'beginning', handlers: [echo] });

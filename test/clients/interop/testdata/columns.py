@@ -39,7 +39,7 @@ FIELDS = {
 
 
 def echo(name, kind, as_dict):
-    @postrider.Topic("samples", kind, type="created").handle(name, max_attempts=1)
+    @postrider.Topic("samples", kind, type="created").handle(name, max_attempts=1, start="beginning")
     def handle(tx, message):
         tx.execute("INSERT INTO echoes VALUES (%s, %s)", [name, json.dumps(as_dict(message.data), default=str)])
 

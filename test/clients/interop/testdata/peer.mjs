@@ -65,6 +65,7 @@ await work({
   pool,
   binary: process.env.BINARY,
   maxAttempts: 1,
+  start: 'beginning',
   handlers: [
     orders.handle('node-direct', (tx, { key, data }) => insert(tx, 'node-direct', key, summaryOfOrder(data))),
     refunds.handle('node-direct', (tx, { key, data }) => insert(tx, 'node-direct', key, summaryOfRefund(data))),

@@ -51,7 +51,7 @@ def insert(tx: psycopg.Connection[Any], handler: str, key: str, data: Order | Re
     tx.execute("INSERT INTO seen (handler, key, summary) VALUES (%s, %s, %s)", (handler, key, summary))
 
 
-@orders.handle("python-direct", max_attempts=1)
+@orders.handle("python-direct", max_attempts=1, start="beginning")
 def handle_order(tx: psycopg.Connection[Any], message: postrider.Received[Order]) -> None:
     insert(tx, "python-direct", message.key, message.data)
 

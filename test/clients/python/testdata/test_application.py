@@ -137,6 +137,7 @@ class Pools(unittest.TestCase):
             begun, finished, full, stop = set(), [], asyncio.Event(), asyncio.Event()
             async with asyncpg.create_pool(URL, min_size=0, max_size=size) as pool, asyncio.timeout(PATIENCE):
                 given = {"database_url": URL, "topics": [w.name], "stop": stop, **options}
+                given["route"] = {"start": "beginning"}  # each would look like the other under a new name
                 work = partial(postrider.aio.work, transaction=lambda: pool.acquire(), **given)
                 workers = asyncio.gather(*(work(name=w.name + n, handler=partial(handle, n)) for n in "ab"))
                 await workers

@@ -418,7 +418,8 @@ class InFlask(Case):
             self.run_one(lambda message: lite.session.add(self.row()))
             self.expect_failure("rolled them back")
             self.lines.clear()
-            self.work_async(self.topic.handle(self.name + "async")(job))  # it has an async teardown function
+            handler = self.topic.handle(self.name + "async", start="beginning")(job)
+            self.work_async(handler)  # it has an async teardown function
             self.assertEqual(self.lines, [])
 
 

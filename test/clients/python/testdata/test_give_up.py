@@ -60,7 +60,8 @@ class GiveUp(unittest.TestCase):
         send(topic, Step("next"))
         *typed, _ = seen
         run(*(getattr(topic, kind)(topic.name + kind, give_up=give_up(kind))(define(decline)) for kind in typed))
-        run(name=topic.name, topics=[topic.name], handler=define(decline), give_up=give_up("untyped"))
+        untyped = {"name": topic.name, "topics": [topic.name], "route": {"start": "beginning"}}
+        run(**untyped, handler=define(decline), give_up=give_up("untyped"))
         for kind in typed:
             self.assertEqual(seen[kind], [(Step("declined"), FAILED, True), (Step("late"), EXPIRED, True)], kind)
         self.assertEqual(seen["untyped"], [(None, FAILED, True), (None, EXPIRED, True)])

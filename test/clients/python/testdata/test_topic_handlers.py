@@ -424,7 +424,7 @@ class Events(unittest.TestCase):
             def note(message):
                 timeouts.append(postrider._attempt._current.get().timeout_ms)
 
-            self.work(topic.handle_without_tx(topic.name + name, **own)(note), **defaults)
+            self.work(topic.handle_without_tx(topic.name + name, start="beginning", **own)(note), **defaults)
             return timeouts.pop()
 
         self.assertEqual(timeout_of("default", {}), 600_000)
