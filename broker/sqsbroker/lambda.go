@@ -17,13 +17,14 @@ import (
 
 // Lambda handles the SQS events of an AWS Lambda function. Pass its Handle method to lambda.Start.
 // It sends no requests to SQS. It is safe for concurrent use.
-//
-// The function's event source mapping must have ReportBatchItemFailures. Without it, AWS ignores
-// the response and also deletes the messages that failed.
 type Lambda struct {
 	// Handler handles each message. Create it with inbox.Inbox.Handler, so that each effect happens
 	// once. Required.
 	Handler inbox.Handler
+	// ReportBatchItemFailures states that the function's event source mapping has the setting of
+	// this name. AWS then redelivers only the records that Handle returns. Without the setting it
+	// would delete them. So by default a failure is an error, and AWS redelivers the whole batch.
+	ReportBatchItemFailures bool
 	// Envelope unwraps SNS envelopes; see ConsumerConfig.Envelope. The default is false.
 	Envelope bool
 	// EventBridge unwraps EventBridge events; see ConsumerConfig.EventBridge. The default is false.
@@ -44,7 +45,8 @@ const lambdaReserve = 500 * time.Millisecond
 // The Handler's context ends up to half a second before the function's deadline. Handle then also
 // returns the records that it has not begun.
 //
-// Handle returns an error, and handles nothing, if Handler is nil or the event is not from SQS.
+// Unless ReportBatchItemFailures is set, Handle returns an error along with any such record.
+// It returns an error, and handles nothing, if Handler is nil or the event is not from SQS.
 func (l Lambda) Handle(ctx context.Context, event events.SQSEvent) (events.SQSEventResponse, error) {
 	answer := events.SQSEventResponse{BatchItemFailures: []events.SQSBatchItemFailure{}}
 	if l.Handler == nil {
@@ -66,6 +68,11 @@ func (l Lambda) Handle(ctx context.Context, event events.SQSEvent) (events.SQSEv
 		if blocked || !l.handleRecord(ctx, log, decoder, record) {
 			answer.BatchItemFailures = append(answer.BatchItemFailures, events.SQSBatchItemFailure{ItemIdentifier: record.MessageId})
 		}
+	}
+	if failed := len(answer.BatchItemFailures); failed > 0 && !l.ReportBatchItemFailures {
+		return answer, fmt.Errorf("sqsbroker: %d of %d messages from queue %s were not handled, so the whole batch is redelivered; the log has the reasons. "+
+			"To repeat only those, first enable ReportBatchItemFailures in the event source mapping, and then set ReportBatchItemFailures: true in sqsbroker.Lambda",
+			failed, len(event.Records), queue.name)
 	}
 	return answer, nil
 }

@@ -38,7 +38,7 @@ func TestLambdaReturnsWhatMustComeAgain(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var handled, returned []string
 			var logged strings.Builder
-			l := Lambda{Logger: slog.New(slog.NewTextHandler(&logged, nil)), Handler: func(ctx context.Context, m outbox.Message) error {
+			l := Lambda{ReportBatchItemFailures: true, Logger: slog.New(slog.NewTextHandler(&logged, nil)), Handler: func(ctx context.Context, m outbox.Message) error {
 				switch string(m.Payload) {
 				case "fails":
 					return errors.New("no stock")
@@ -64,6 +64,25 @@ func TestLambdaReturnsWhatMustComeAgain(t *testing.T) {
 				t.Errorf("%+v: handled %v, returned %v, logged %s", c, handled, returned, &logged)
 			}
 		})
+	}
+}
+
+// With its default event source mapping, AWS deletes the whole batch unless the function returns an error.
+func TestLambdaFailsTheBatchByDefault(t *testing.T) {
+	l := Lambda{Logger: slog.New(slog.DiscardHandler), Handler: func(_ context.Context, m outbox.Message) error {
+		if string(m.Payload) == "fails" {
+			return errors.New("no stock")
+		}
+		return nil
+	}}
+	if _, err := l.Handle(t.Context(), lambdaEvent("q", "a b")); err != nil {
+		t.Error(err)
+	}
+	for _, records := range []string{"a fails b", "a damaged b"} {
+		_, err := l.Handle(t.Context(), lambdaEvent("q", records))
+		if err == nil || !strings.Contains(err.Error(), "1 of 3 messages") || !strings.Contains(err.Error(), "ReportBatchItemFailures: true") {
+			t.Errorf("%s: %v", records, err)
+		}
 	}
 }
 
@@ -122,7 +141,7 @@ func TestLambdaReturnsUnopenedEnvelopes(t *testing.T) {
 		}
 		var payload string
 		var logged strings.Builder
-		c.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		c.Logger, c.ReportBatchItemFailures = slog.New(slog.NewTextHandler(&logged, nil)), true
 		c.Handler = func(_ context.Context, m outbox.Message) error {
 			payload = string(m.Payload)
 			return nil

@@ -47,6 +47,7 @@ func TestFromShopToBilling(t *testing.T) {
 
 	// Lambda gets the same message again, a new one, and one that the table refuses.
 	function := sqsbroker.Lambda{Handler: billing.Handler(bill)}
+	function.ReportBatchItemFailures = true
 	answer, err := function.Handle(t.Context(), events.SQSEvent{Records: []events.SQSMessage{
 		record(messages[0].ID, "42"), record(uuid.New(), "refused"), record(uuid.New(), "43"),
 	}})
