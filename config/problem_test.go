@@ -49,7 +49,7 @@ routes:
 		`postrider.yaml:5:9: source: "wall" is not one of its values|did you mean wal? It is one of auto, wal, poll`,
 		`postrider.yaml:6:27: limits.in_flight_bytes: "64" has no unit|64B`,
 		`postrider.yaml:6:31: limits: unknown setting "in_flight_mesages"|"in_flight_messages"`,
-		`postrider.yaml:7:19: retention.sent: "24" has no unit|24s`,
+		`postrider.yaml:7:19: retention.sent: "24" has no unit|write 24d for days`,
 		`postrider.yaml:7:31: retention.failed: "for ever" is neither a duration nor keep|0s`,
 		`postrider.yaml:7:41: retention: unknown setting "inbox"|valid here: `,
 		`postrider.yaml:9:11: routes[0].name: "a b" is not a name|letters`,

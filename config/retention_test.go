@@ -1,8 +1,10 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A relay that may repeat a message after consumers have forgotten it says so.
@@ -22,6 +24,20 @@ func TestRetriesBeyondWhatConsumersRemember(t *testing.T) {
 		}
 		if (said == "") != (want == "") || !strings.Contains(said, want) {
 			t.Errorf("%s: %q, want %q", settings, said, want)
+		}
+	}
+}
+
+func TestTheAdviceForARetentionWithoutAUnit(t *testing.T) {
+	load := func(sent string) (*Config, error) {
+		return Load(Input{ReadFile: files(map[string]string{DefaultFile: "retention: {sent: " + sent + "}"})})
+	}
+	for bare, want := range map[string]time.Duration{"30": 30 * 24 * time.Hour, "604800": 7 * 24 * time.Hour, "0": time.Nanosecond} {
+		_, err := load(bare)
+		_, advice, _ := strings.Cut(fmt.Sprint(err), "has no unit; write ")
+		advised, _, _ := strings.Cut(advice, " ")
+		if c, err := load(advised); err != nil || c.Retention.Sent != want {
+			t.Errorf("for %s the advice is %q (%v), want one for %v", bare, advice, err, want)
 		}
 	}
 }

@@ -139,8 +139,11 @@ func (r *reader) duration(v value, fallback, low, high time.Duration) time.Durat
 	}
 	d, err := ParseDuration(v.text)
 	seconds, notBare := ParseDuration(v.text + "s")
+	days, notDays := ParseDuration(v.text + "d")
 	useRange := fmt.Sprintf("use %s to %s", short(low), short(high))
 	switch {
+	case err != nil && notDays == nil && high == maxRetention && days > 0 && days <= high: // nobody keeps anything for seconds
+		r.bad(v, fmt.Sprintf("%s has no unit", quote(v.shown)), "write "+v.text+"d for days")
 	case err != nil && notBare == nil && (seconds < low || seconds > high): // the error would suggest seconds
 		r.bad(v, fmt.Sprintf("%s has no unit", quote(v.shown)), useRange)
 	case err != nil:
