@@ -92,8 +92,8 @@ type HandlerOptions struct {
 	// TenantHeader names the header that identifies a message's tenant. Tenants take turns, so that one
 	// tenant's backlog does not delay the others.
 	TenantHeader string
-	// InboxRetention is how long the inbox remembers a message. Older messages cannot be replayed. The
-	// default is forever.
+	// InboxRetention is how long the inbox remembers a message, at least an hour. Older messages cannot
+	// be replayed. The default is forever.
 	InboxRetention time.Duration
 }
 

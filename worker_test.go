@@ -262,7 +262,8 @@ func TestInvalidHandlersAreRefused(t *testing.T) {
 		"Timeout 30ns is below a millisecond":         {Orders.Publish("a", publisher, options{Timeout: 30})},
 		"such as 5 * time.Second":                     {Orders.Handle("a", bill, options{RetryInitial: 5})},
 		"RetryMax 60ns is below":                      {Orders.HandleWithoutTx("a", mail, options{RetryMax: 60})},
-		"InboxRetention 7ns is below":                 {Orders.Handle("a", bill, options{InboxRetention: 7}).From(consumer)},
+		"InboxRetention is 7ns, which is under":       {Orders.Handle("a", bill, options{InboxRetention: 7}).From(consumer)},
+		"InboxRetention is 59m0s, which is under":     {Orders.Handle("a", bill, options{InboxRetention: 59 * time.Minute})},
 		`order "fifo" is neither`:                     {Orders.Handle("a", bill, options{Order: "fifo"})},
 		"one worker for each schema":                  {Orders.Handle("a", bill), elsewhere.Handle("b", bill)},
 	} {

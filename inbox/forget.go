@@ -3,16 +3,20 @@ package inbox
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // Forgetter is an optional interface of a Store that can delete old records. The records of
 // dynamoinbox.Store and redisinbox.Store expire automatically.
 type Forgetter interface {
 	// Forget deletes the consumer's records whose age exceeds older, by the store's clock. It uses
-	// short transactions. It returns the number of deleted records, even with an error.
+	// short transactions. It returns the number of deleted records, even with an error. It refuses
+	// a time under an hour.
 	//
 	// If a message is redelivered after its record was deleted, it is handled again. So keep
 	// records for longer than the broker keeps messages, dead letters included. Also set
@@ -38,7 +42,7 @@ type Forgetting struct {
 	Store Forgetter
 	// Name is the consumer name that was given to Once. Required.
 	Name string
-	// Keep is how long records are kept; see Forgetter.Forget. The default is 0: forever.
+	// Keep is how long records are kept, at least an hour; see Forgetter.Forget. The default is 0: forever.
 	Keep time.Duration
 	// Logger logs the errors of Store. After an error, Forgetting tries again an hour
 	// later. The default is slog.Default().
@@ -47,6 +51,9 @@ type Forgetting struct {
 
 // Consume implements Consumer.
 func (f Forgetting) Consume(ctx context.Context, handle Handler) error {
+	if err := checkKeep("Forgetting.Keep", f.Keep); err != nil {
+		return err
+	}
 	forgetting, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -55,6 +62,17 @@ func (f Forgetting) Consume(ctx context.Context, handle Handler) error {
 		running.Go(func() { f.forget(forgetting) })
 	}
 	return f.Consumer.Consume(ctx, handle)
+}
+
+// checkKeep refuses at the start what Forget would refuse each hour, where only the log would show it.
+func checkKeep(name string, keep time.Duration) error {
+	if keep <= 0 {
+		return nil
+	}
+	if err := contract.CheckInboxRetention(name, keep); err != nil {
+		return fmt.Errorf("inbox: %w", err)
+	}
+	return nil
 }
 
 func (f Forgetting) forget(ctx context.Context) {

@@ -60,3 +60,11 @@ func TestForgetting(t *testing.T) {
 		})
 	}
 }
+
+func TestForgettingRefusesAShortTime(t *testing.T) {
+	never := consumerFunc(func(context.Context, inbox.Handler) error { t.Error("it consumes"); return nil })
+	err := inbox.Forgetting{Consumer: never, Store: &forgetter{}, Name: "mail", Keep: 90}.Consume(t.Context(), nil)
+	if err == nil || !strings.Contains(err.Error(), "Forgetting.Keep is 90ns, which is under an hour") {
+		t.Errorf("error %v", err)
+	}
+}

@@ -79,9 +79,9 @@ type Store[Tx any] interface {
 
 // Options are the optional settings of an Inbox.
 type Options struct {
-	// Keep is how long the inbox remembers which messages were handled; see Forgetter.Forget. The
-	// default is 0: forever. It needs a store that implements Forgetter, as the stores for
-	// PostgreSQL, MySQL and SQLite do.
+	// Keep is how long the inbox remembers which messages were handled, at least an hour; see
+	// Forgetter.Forget. The default is 0: forever. It needs a store that implements Forgetter, as
+	// the stores for PostgreSQL, MySQL and SQLite do.
 	Keep time.Duration
 	// Logger logs errors while old records are deleted, and the errors and panics of a Publisher's
 	// handler. The default is slog.Default(), but a Publisher's handler logs where its relay does.
@@ -131,6 +131,9 @@ func (i *Inbox[Tx]) forgetting() (Forgetting, error) {
 	store, ok := i.store.(Forgetter)
 	if i.options.Keep > 0 && !ok {
 		return Forgetting{}, fmt.Errorf("inbox: New does not delete old records in a %T: set the time in that store's own configuration, and leave Options.Keep at 0", i.store)
+	}
+	if err := checkKeep("Options.Keep", i.options.Keep); err != nil {
+		return Forgetting{}, err
 	}
 	return Forgetting{Store: store, Name: i.name, Keep: i.options.Keep, Logger: i.options.Logger}, nil
 }

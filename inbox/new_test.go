@@ -58,6 +58,7 @@ func TestInboxWithMistakes(t *testing.T) {
 	effect := func(context.Context, *memstore.Tx, outbox.Message) error { return nil }
 	never := consumerFunc(func(context.Context, inbox.Handler) error { t.Error("it consumes"); return nil })
 	for want, wrong := range map[string]*inbox.Inbox[*memstore.Tx]{
+		"Options.Keep is 1m30s, which is under an hour": inbox.New(remembering{store, make(chan string, 1)}, "billing", inbox.Options{Keep: 90 * time.Second}),
 		"no name":                        inbox.New(store, "", inbox.Options{}),
 		"does not delete old records in": inbox.New(store, "billing", inbox.Options{Keep: time.Hour}),
 	} {

@@ -340,10 +340,10 @@ func TestHandlerIsStopped(t *testing.T) {
 func TestHandlerWhoseInboxForgets(t *testing.T) {
 	inService(t, func(s *service) {
 		store := remembering{memstore.Inbox{Store: s.store}, make(chan string, 9)}
-		s.start(routeTo("billing", inbox.New(store, "billing", inbox.Options{Keep: time.Minute}).Publisher(s.note("invoices"))))
+		s.start(routeTo("billing", inbox.New(store, "billing", inbox.Options{Keep: time.Hour}).Publisher(s.note("invoices"))))
 		s.enqueue("a1")
-		s.after(2*time.Minute, "invoices", "a1")
-		if len(store.forgot) != 1 || <-store.forgot != "billing 1m0s" {
+		s.after(time.Hour+time.Minute, "invoices", "a1")
+		if len(store.forgot) != 2 || <-store.forgot != "billing 1h0m0s" {
 			s.Error("old records were not deleted")
 		}
 		_, _ = s.admin.Act(s.Context(), admin.Request{Action: admin.Replay, Filter: admin.Filter{Route: "billing"}, By: "test"})

@@ -30,6 +30,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
@@ -71,8 +72,8 @@ type Config struct {
 	KeyAttribute string
 	// Keep is the minimum time for which records are kept. After that, DynamoDB may delete them
 	// (time to live). Keep must be longer than the time during which a duplicate can arrive: add
-	// the retention times of the queue and of its dead-letter queue. The default is 0: records are
-	// kept forever.
+	// the retention times of the queue and of its dead-letter queue. The shortest value is an hour.
+	// The default is 0: records are kept forever.
 	Keep time.Duration
 	// TTLAttribute is the name of the attribute with the time at which a record expires, in
 	// seconds since 1970. It is written only if Keep is set. The default is
@@ -92,8 +93,8 @@ func New(c Config) (*Store, error) {
 	if c.Client == nil {
 		errs = append(errs, errors.New("dynamoinbox: Config.Client is nil"))
 	}
-	if c.Keep < 0 {
-		errs = append(errs, fmt.Errorf("dynamoinbox: Config.Keep is %s: it must not be negative; 0 keeps records forever", c.Keep))
+	if c.Keep != 0 {
+		errs = append(errs, contract.CheckInboxRetention("dynamoinbox: Config.Keep", c.Keep))
 	}
 	if c.Table == "" {
 		c.Table = DefaultTable

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
@@ -50,9 +51,11 @@ func TestJudge(t *testing.T) {
 }
 
 func TestNewReportsAllProblems(t *testing.T) {
-	_, err := New(Config{Keep: -1, KeyAttribute: "x", TTLAttribute: "x"})
-	joined, ok := err.(interface{ Unwrap() []error })
-	if !ok || len(joined.Unwrap()) != 3 {
-		t.Fatalf("want 3 problems, got %v", err)
+	for _, keep := range []time.Duration{-1, time.Hour - time.Second} {
+		_, err := New(Config{Keep: keep, KeyAttribute: "x", TTLAttribute: "x"})
+		joined, ok := err.(interface{ Unwrap() []error })
+		if !ok || len(joined.Unwrap()) != 3 {
+			t.Fatalf("keep %v: want 3 problems, got %v", keep, err)
+		}
 	}
 }

@@ -46,6 +46,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/stored"
 	"github.com/postrider/postrider/outbox"
 )
@@ -69,7 +70,7 @@ type Config struct {
 	// Keep is how long records are kept, by Redis's clock. Redis deletes them after that. Keep
 	// must be longer than the time during which a duplicate can arrive. Because of replays and
 	// dead letters, that is as long as the outbox and the broker keep messages. The shortest value
-	// is 1 ms. The default is 0: records are kept forever.
+	// is an hour. The default is 0: records are kept forever.
 	Keep time.Duration
 }
 
@@ -83,8 +84,8 @@ func New(c Config) (*Store, error) {
 	if c.Client == nil {
 		errs = append(errs, errors.New("redisinbox: Config.Client is nil"))
 	}
-	if c.Keep < 0 || c.Keep > 0 && c.Keep < time.Millisecond {
-		errs = append(errs, fmt.Errorf("redisinbox: Config.Keep is %s: use at least 1ms, or 0 to keep records forever", c.Keep))
+	if c.Keep != 0 {
+		errs = append(errs, contract.CheckInboxRetention("redisinbox: Config.Keep", c.Keep))
 	}
 	if c.Prefix == "" {
 		c.Prefix = DefaultPrefix

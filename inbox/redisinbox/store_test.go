@@ -25,7 +25,7 @@ func TestNewReportsAllProblems(t *testing.T) {
 	}
 	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"}) // would fail
 	defer client.Close()
-	for keep, good := range map[time.Duration]bool{0: true, time.Hour: true, time.Millisecond: true, time.Microsecond: false} {
+	for keep, good := range map[time.Duration]bool{0: true, time.Hour: true, time.Hour - time.Second: false, 90: false} {
 		if _, err := redisinbox.New(redisinbox.Config{Client: client, Keep: keep}); (err == nil) != good {
 			t.Errorf("keep %v: %v", keep, err)
 		}

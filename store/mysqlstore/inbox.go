@@ -101,6 +101,9 @@ const (
 // Forget deletes the consumer's records that are older than the given duration. It returns how many
 // it deleted, even if it also returns an error. It implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
+	if err := contract.CheckInboxRetention("the argument older of Forget", older); err != nil {
+		return 0, fmt.Errorf("delete old inbox records of consumer %s: %w", consumer, err)
+	}
 	for deleted := int64(forgetPage); deleted == forgetPage; n += deleted {
 		if deleted, err = i.forgetOldest(ctx, []byte(consumer), older.Microseconds()); err != nil {
 			return n, explainWrite(fmt.Errorf("delete old inbox records of consumer %s: %w", consumer, err))

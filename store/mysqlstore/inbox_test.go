@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -27,6 +28,8 @@ func (s *shop) handle(ctx context.Context, id uuid.UUID, effect func(*sql.Tx) er
 		return effect(tx)
 	})
 }
+
+const ageInboxSQL = "UPDATE postrider_inbox SET handled_at = handled_at - INTERVAL 2 HOUR"
 
 // hold returns an open transaction that has recorded the message.
 func (s *shop) hold(id uuid.UUID) *sql.Tx {
@@ -54,6 +57,7 @@ func TestInbox(t *testing.T) {
 					err = s.db.QueryRowContext(ctx, "SELECT count(*) FROM effects WHERE consumer = ? AND id = ?", consumer, id).Scan(&n)
 					return n, err
 				},
+				Age: func(testing.TB) { s.run(s.db, ageInboxSQL) },
 				Guard: func(_ testing.TB, id uuid.UUID) func() {
 					s.run(s.db, fmt.Sprintf("CREATE TRIGGER guard BEFORE DELETE ON postrider_inbox FOR EACH ROW IF OLD.id = x'%x' THEN SIGNAL SQLSTATE '45000'; END IF", id[:]))
 					return func() { s.run(s.db, "DROP TRIGGER guard") }
@@ -95,9 +99,11 @@ func TestInboxDoesNotWaitForAFrozenHandler(t *testing.T) {
 		s.hold(id)
 		s.is(s.handle(route, id, s.order), contract.ErrRecordHeld)
 		s.has("SELECT @@innodb_lock_wait_timeout", "7777")
-		s.must(s.handle(route, uuid.New(), func(tx *sql.Tx) error { return s.try(tx, "INSERT INTO orders VALUES (@@innodb_lock_wait_timeout)") }))
+		handled := uuid.New()
+		s.must(s.handle(route, handled, func(tx *sql.Tx) error { return s.try(tx, "INSERT INTO orders VALUES (@@innodb_lock_wait_timeout)") }))
 		s.has("SELECT id FROM orders", "7777")
-		if n, err := s.inbox().Forget(s.ctx, "billing", 0); n != 1 || err != nil {
+		s.run(s.db, fmt.Sprintf("%s WHERE consumer = 'billing' AND id = x'%x'", ageInboxSQL, handled[:]))
+		if n, err := s.inbox().Forget(s.ctx, "billing", time.Hour); n != 1 || err != nil {
 			s.Errorf("forgot %d records (%v), want 1", n, err)
 		}
 	})

@@ -79,7 +79,8 @@ func TestRolesOfTheOthersSuffice(t *testing.T) {
 		s.must(tx.Commit())
 
 		s.must(consumer.handle(s.ctx, uuid.New(), func(*sql.Tx) error { return nil }))
-		_, err := consumer.inbox().Forget(s.ctx, "billing", 0)
+		s.run(owner.db, ageInboxSQL)
+		_, err := consumer.inbox().Forget(s.ctx, "billing", time.Hour)
 		s.must(err)
 		_, err = openStore(s, s.as("viewer").config).Admin().Status(s.ctx, admin.StatusOptions{})
 		s.must(err)

@@ -156,14 +156,17 @@ func explainNoInbox(schema Schema, err error) error {
 // it deleted, even if it also returns an error. It requires the DELETE privilege on the table. It
 // implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
-	return forgetInPages(consumer, func() (int64, error) {
+	return forgetInPages(consumer, older, func() (int64, error) {
 		tag, err := i.DB.Exec(ctx, i.Schema.SQL(forgetHandledSQL), consumer, older.Microseconds(), forgetPage)
 		return tag.RowsAffected(), err
 	})
 }
 
 // forgetInPages calls deletePage until a page is not full. It returns the sum of the pages.
-func forgetInPages(consumer string, deletePage func() (int64, error)) (n int64, err error) {
+func forgetInPages(consumer string, older time.Duration, deletePage func() (int64, error)) (n int64, err error) {
+	if err := contract.CheckInboxRetention("the argument older of Forget", older); err != nil {
+		return 0, fmt.Errorf("delete old inbox records of consumer %s: %w", consumer, err)
+	}
 	for {
 		deleted, err := deletePage()
 		if err != nil {
@@ -271,7 +274,7 @@ func (i SQLInbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uu
 
 // Forget deletes the consumer's records that are older than the given duration; see Inbox.Forget.
 func (i SQLInbox) Forget(ctx context.Context, consumer string, older time.Duration) (int64, error) {
-	return forgetInPages(consumer, func() (int64, error) {
+	return forgetInPages(consumer, older, func() (int64, error) {
 		return sqltx.Affected(i.DB.ExecContext(ctx, i.Schema.SQL(forgetHandledSQL), consumer, older.Microseconds(), forgetPage))
 	})
 }

@@ -36,6 +36,9 @@ func inboxHarness[Tx, Result any](t testing.TB, pool *pgxpool.Pool, store inbox.
 			err = pool.QueryRow(ctx, `SELECT count(*) FROM effect WHERE consumer = $1 AND id = $2`, consumer, id).Scan(&n)
 			return n, err
 		},
+		Age: func(t testing.TB) {
+			exec(t, pool, `UPDATE postrider.inbox SET handled_at = handled_at - interval '2 hours'`)
+		},
 		Guard: func(t testing.TB, id uuid.UUID) func() {
 			exec(t, pool, `CREATE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION 'guarded'; END $$`)
 			exec(t, pool, `CREATE TRIGGER guard BEFORE DELETE ON postrider.inbox FOR EACH ROW WHEN (OLD.id = '`+id.String()+`') EXECUTE FUNCTION guard()`)

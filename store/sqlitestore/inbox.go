@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/places"
 	"github.com/postrider/postrider/internal/storage/sqlstore"
 	"github.com/postrider/postrider/internal/storage/sqltx"
@@ -72,6 +73,9 @@ func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UU
 // Forget deletes the consumer's records that are older than the given duration. It returns how many
 // it deleted, even if it also returns an error. It implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
+	if err := contract.CheckInboxRetention("the argument older of Forget", older); err != nil {
+		return 0, fmt.Errorf("sqlitestore: delete old inbox records of consumer %s: %w", consumer, err)
+	}
 	for {
 		deleted, err := sqltx.Affected(i.DB.ExecContext(ctx, forgetHandledSQL, consumer, older.Microseconds(), forgetPage))
 		if err != nil {

@@ -24,7 +24,7 @@ export interface HandlerOptions {
   start?: 'beginning' | 'now';
   /** The header whose values take turns, so that one tenant cannot delay the others. */
   tenantHeader?: string;
-  /** Deletes inbox records after this time. By default they are kept. */
+  /** Deletes inbox records after this time, which is at least an hour. By default they are kept. */
   inboxRetentionDays?: number;
   /** Route settings as in the configuration file, such as { continue: 'old-name' }. They replace the other options. */
   route?: Record<string, unknown>;
@@ -42,6 +42,9 @@ const integerUpTo = (most: number): Rule => [
   `an integer from 1 to ${most}`,
 ];
 
+/** An inbox that forgets within an hour lets duplicates through. */
+export const isInboxRetention = (days: unknown): boolean => isNumber(days) && days >= 1 / 24;
+
 const rules: Record<keyof HandlerOptions, Rule> = {
   concurrency: positive,
   timeoutSeconds: [(value) => typeof value === 'number' && value > 0, 'a positive number, or Infinity for no limit'],
@@ -53,7 +56,7 @@ const rules: Record<keyof HandlerOptions, Rule> = {
   onFailure: oneOf('release', 'hold'),
   start: oneOf('beginning', 'now'),
   tenantHeader: [(value) => typeof value === 'string', "a header's name"],
-  inboxRetentionDays: positive,
+  inboxRetentionDays: [isInboxRetention, 'a number of days, such as 30, and at least an hour'],
   route: object,
 };
 const batchRules = { batchSize: integerUpTo(1000) };

@@ -2,6 +2,7 @@ import { rememberDatabase } from './addresses.js';
 import { databaseOf } from './database.js';
 import type { Options, Transaction } from './drivers.js';
 import { survived } from './errors.js';
+import { isInboxRetention } from './handler-options.js';
 import { column, refuse, uuid } from './message.js';
 import { tracked, tracking } from './unfinished.js';
 
@@ -83,8 +84,8 @@ export async function onceEach(
  * longer than the broker can bring a message back. Pass the pool: each page then commits by itself.
  */
 export async function forget(db: object, consumer: string, options: Options & { days: number }): Promise<number> {
-  if (!Number.isFinite(options?.days) || options.days <= 0)
-    refuse('forget needs a positive number of days, such as { days: 30 }');
+  if (!isInboxRetention(options?.days))
+    refuse('forget needs a number of days, such as { days: 30 }, and at least an hour');
   const database = databaseOf(db, options);
   for (let total = 0; ;) {
     const page = await database.forget(nameOf(consumer), options.days);

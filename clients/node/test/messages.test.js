@@ -65,6 +65,8 @@ describe('in a transaction', () => {
     await assert.rejects(lockKeys(tx, 'ab'), /array/);
     await assert.rejects(once(tx, '', { id: randomUUID() }, async () => {}), /name/);
     await assert.rejects(forget(tx, 'billing', 30), /days/);
+    await assert.rejects(forget(tx, 'billing', { days: 0.04 }), /at least an hour/);
+    assert.equal(await forget(tx, 'nobody', { days: 1 / 24 }), 0);
     await assert.rejects(enqueue(undefined, []), /first argument/);
     assert.deepEqual(await enqueued(tx), []);
   });

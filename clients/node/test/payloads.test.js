@@ -178,6 +178,7 @@ describe('typed topics', () => {
       [() => orders.handleWithoutTx('a', (tx, { data }) => data), /handler a .*only the message.* use handle/],
       [() => orders.handle('a', run, { batchSize: 2 }), /handler a has no option batchSize/],
       [() => orders.handleBatch('a', run, { batchSize: 1001 }), /batchSize must be an integer from 1 to 1000/],
+      [() => orders.handle('a', run, { inboxRetentionDays: 0.04 }), /inboxRetentionDays must be a number of days, such as 30, and at least an hour/],
       [() => orders.handleWithoutTx('a', run, { backoff: { initial: 1 } }), /backoff has no option initial/],
       [() => orders.handleWithoutTx('a', run, { onFailure: 'stop' }), /onFailure must be 'release' or 'hold'/],
     ]) assert.throws(declare, pattern);

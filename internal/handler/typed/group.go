@@ -163,8 +163,12 @@ func (g *group) check() error {
 		CheckDuration("RetryInitial", o.RetryInitial),
 		CheckDuration("RetryMax", o.RetryMax),
 		CheckDuration("Timeout", o.Timeout),
-		CheckDuration("InboxRetention", o.InboxRetention),
 	)
+	if g.kind == Publish { // there it only limits replays
+		errs = append(errs, CheckDuration("InboxRetention", o.InboxRetention))
+	} else if o.InboxRetention > 0 {
+		errs = append(errs, contract.CheckInboxRetention("the option InboxRetention", o.InboxRetention))
+	}
 	if o.Timeout < inbox.NoTimeout {
 		errs = append(errs, fmt.Errorf("the option Timeout %v is negative: for no limit, use NoTimeout", o.Timeout))
 	}

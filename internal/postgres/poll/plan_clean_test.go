@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/postrider/postrider/internal/postgres"
 	"github.com/postrider/postrider/internal/storage"
@@ -23,7 +24,8 @@ func TestPlansOfCleaning(t *testing.T) {
 	w.exec(`INSERT INTO postrider.parked (route, shard, seq, state, closes, due_at, key, id, topic, created_at, type, content_type, payload)
 		SELECT 'route', 0, i, (ARRAY['blocked', 'failed', 'retrying', 'expired'])[1 + i % 4], i % 4 = 0, CASE WHEN i % 4 = 2 THEN now() + interval '1 day' END,
 			'k' || i % 1000, gen_random_uuid(), 't', now(), '', '', '' FROM generate_series(1, $1::int) AS i`, rows/4)
-	w.exec(`INSERT INTO postrider.inbox (consumer, id) SELECT 'c' || i % 2, gen_random_uuid() FROM generate_series(1, $1::int) AS i`, rows/4)
+	w.exec(`INSERT INTO postrider.inbox (consumer, id, handled_at)
+		SELECT 'c' || i % 2, gen_random_uuid(), clock_timestamp() - interval '2 hours' FROM generate_series(1, $1::int) AS i`, rows/4)
 	w.exec(`UPDATE postrider.cursor SET pos = $1, seen = pg_snapshot_xmax(pg_current_snapshot())`, rows)
 	w.exec(`ANALYZE postrider.log_0, postrider.parked, postrider.inbox`)
 
@@ -43,7 +45,7 @@ func TestPlansOfCleaning(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := (pgstore.Inbox{DB: db}).Forget(t.Context(), "c1", 0); err != nil {
+	if _, err := (pgstore.Inbox{DB: db}).Forget(t.Context(), "c1", time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	slices.Sort(statements)

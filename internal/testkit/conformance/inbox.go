@@ -25,6 +25,8 @@ type InboxHarness[Tx any] struct {
 	// Guard makes deleting the inbox records of a message fail, until end is called. It is required
 	// if Store is an inbox.Forgetter.
 	Guard func(t testing.TB, id uuid.UUID) (end func())
+	// Age makes all records two hours older. It is required if Store is an inbox.Forgetter.
+	Age func(t testing.TB)
 }
 
 // Inbox tests implementations of inbox.Store. The factory creates a new, empty inbox and registers
@@ -62,14 +64,20 @@ func Inbox[Tx any](t *testing.T, factory func(t testing.TB) InboxHarness[Tx]) {
 			forget("shop", time.Hour, 0)
 			r.handle("shop", id)
 			r.effects("shop", id, 1)
-			time.Sleep(2 * time.Millisecond) // some clocks tick in milliseconds
+			r.h.Age(r.t)
+			for _, short := range []time.Duration{-time.Hour, 0, 90, time.Hour - time.Second} {
+				if n, err := forgetter.Forget(r.ctx, "shop", short); err == nil || n != 0 {
+					r.t.Fatalf("forgot %d older than %v (%v), want a refusal", n, short, err)
+				}
+			}
+			forget("shop", 3*time.Hour, 0)
 			end := r.h.Guard(r.t, id)
-			n, err := forgetter.Forget(r.ctx, "shop", 0)
+			n, err := forgetter.Forget(r.ctx, "shop", time.Hour)
 			if err == nil || n == 0 || n > more {
 				r.t.Fatalf("forgot %d of %d, with an error at the last (%v): want the pages before it", n, more+1, err)
 			}
 			end()
-			forget("shop", 0, more+1-n)
+			forget("shop", time.Hour, more+1-n)
 			r.handle("shop", id)
 			r.effects("shop", id, 2)
 			r.handle("other", id)

@@ -22,7 +22,7 @@ func TestTwoCopiesHaveOneEffect(t *testing.T) {
 	p := r.to(stream)
 	brokertest.Publish(t, p, msgs...)
 	brokertest.Publish(t, p, msgs...)
-	store, err := redisinbox.New(redisinbox.Config{Client: r.admin, Prefix: r.name("inbox") + ":", Keep: time.Minute})
+	store, err := redisinbox.New(redisinbox.Config{Client: r.admin, Prefix: r.name("inbox") + ":", Keep: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

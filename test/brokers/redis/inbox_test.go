@@ -71,7 +71,7 @@ func TestInboxConforms(t *testing.T) {
 func TestInboxKeeps(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	for _, keep := range []time.Duration{300 * time.Millisecond, time.Hour, 0} {
+	for _, keep := range []time.Duration{time.Hour, 0} {
 		store, prefix := r.inbox(keep)
 		m := brokertest.Orders(t, 1)[0]
 		handle := inbox.Once(store, "shop", incr(prefix+"seen"))
@@ -82,7 +82,8 @@ func TestInboxKeeps(t *testing.T) {
 		switch left := r.admin.PTTL(t.Context(), key).Val(); {
 		case keep == 0 && left != -1, keep == time.Hour && (left <= 59*time.Minute || left > time.Hour):
 			t.Errorf("keep %v: %v are left", keep, left)
-		case keep < time.Second && keep > 0:
+		case keep > 0:
+			r.admin.PExpire(t.Context(), key, time.Millisecond) // the hour passes
 			brokertest.Until(t, "the record has ended", func() bool { return r.admin.Exists(t.Context(), key).Val() == 0 })
 			if err := handle(t.Context(), m); err != nil {
 				t.Error(err)

@@ -217,8 +217,10 @@ func TestBlockedParentLosesItsShardsAndResumes(t *testing.T) {
 
 func TestInboxRetention(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, d *database) {
-		must(d.Exec(fmt.Sprintf("INSERT INTO %sinbox (consumer, id) VALUES ('billing', %s), ('shipping', %[2]s)", d.prefix, d.idOne())))
-		ready(t, d.url, object{"route": object{"inbox_retention": "1ms"}})
+		// PostgreSQL and MySQL read this number as a date, and SQLite as some seconds after 1970.
+		const longAgo = "'20000101'"
+		must(d.Exec(fmt.Sprintf("INSERT INTO %sinbox (consumer, id, handled_at) VALUES ('billing', %s, %s), ('shipping', %[2]s, %[3]s)", d.prefix, d.idOne(), longAgo)))
+		ready(t, d.url, object{"route": object{"inbox_retention": "1h"}})
 		d.await("shipping", "SELECT min(consumer) FROM @inbox")
 	})
 }
@@ -234,6 +236,7 @@ func TestInvalidOptionsAreFatal(t *testing.T) {
 		"database URL: ":                         {"database_url": "postgress://shop:hunter2@127.0.0.1/shop"},
 		"concurrency: ":                          {"route": object{"concurrency": 0}},
 		"could not detect duplicates":            {"route": object{"inbox_retention": "0s"}},
+		"inbox_retention: under an hour":         {"route": object{"inbox_retention": "90s"}},
 		"the same name":                          {"handlers": []object{{"name": "a", "topics": []string{"x"}}, {"name": "a", "topics": []string{"y"}}}},
 		`handler "b": concurrency`:               {"wait": true, "handlers": []object{{"name": "a", "topics": []string{"x"}}, {"name": "b", "topics": []string{"x"}, "route": object{"concurrency": 0}}}},
 		`unknown option "to"`:                    {"route": object{"to": "stdout:"}},

@@ -248,7 +248,8 @@ func consume(t *testing.T, r *rig) {
 			t.Errorf("a consumer: %v", err)
 		}
 	}
-	if n, err := inbox.Forget(ctx, "shop", 0); err != nil || n != 1 {
+	r.exec(r.admin, `UPDATE `+r.opts.Schema.Table("inbox")+` SET handled_at = handled_at - interval '2 hours'`)
+	if n, err := inbox.Forget(ctx, "shop", time.Hour); err != nil || n != 1 {
 		t.Errorf("a consumer forgets %d messages: %v", n, err)
 	}
 }

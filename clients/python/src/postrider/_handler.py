@@ -42,7 +42,7 @@ class HandlerOptions(CronOptions, total=False):
     on_failure: Literal["release", "hold"]
     start: Literal["beginning", "now"]  # of a new handler; the beginning, but one that looks renamed waits
     tenant_header: str
-    inbox_retention: timedelta | float
+    inbox_retention: timedelta | float  # at least an hour; forever
     route: Mapping[str, object]  # further keys of a route in the configuration file
 
 
@@ -161,6 +161,8 @@ def _checked_options(kind: Kind, name: str, options: Mapping[str, Any]) -> dict[
             raise ValueError(f"handler {name}: {option} must be a positive int")
         if option in _DURATIONS and (option, value) != ("timeout", None):
             checked[option] = _seconds.positive(f"handler {name}: {option}", value)
+        if option == "inbox_retention":
+            _seconds.check_inbox_retention(f"handler {name}: {option}", checked[option])
         if option in _CHOICES and value not in _CHOICES[option]:
             raise ValueError(f"handler {name}: {option} must be {' or '.join(map(repr, _CHOICES[option]))}")
         if option in _MINIMUMS and not (isinstance(value, int | float) and value >= _MINIMUMS[option]):

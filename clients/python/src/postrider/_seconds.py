@@ -24,6 +24,14 @@ def positive(what: str, value: object) -> timedelta:
     return duration
 
 
+def check_inbox_retention(what: str, duration: timedelta) -> None:
+    if duration < timedelta(hours=1):
+        raise ValueError(
+            f"{what} is {duration.total_seconds():g} seconds, which is under an hour, so duplicates would be handled "
+            "again: use a time such as timedelta(days=30)"
+        )
+
+
 def parse(duration: str) -> float:
     """Parse a duration of the configuration file, such as "1m30s"."""
     parts = re.findall(rf"([\d.]+)({'|'.join(_UNITS)})", duration)

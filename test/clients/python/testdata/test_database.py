@@ -225,6 +225,7 @@ class Consumer:
             SELECT '{name}', gen_random_uuid(), now() - interval '1 day' * least(n, 2)
             FROM generate_series(1, 1002) n""")
         self.assertRaisesRegex(ValueError, "timedelta", self.driver.forget, self.driver.tx, name, 30)
+        self.assertRaisesRegex(ValueError, "under an hour", self.driver.forget, self.driver.tx, name, timedelta(0, 90))
         self.assertEqual(self.driver.forget(self.driver.tx, name, timedelta(hours=36)), 1001)
         self.assertEqual(admin(f"SELECT count(*) FROM postrider.inbox WHERE consumer = '{name}'"), [(1,)])
 

@@ -315,6 +315,7 @@ class Topics(unittest.TestCase):
             "at most 1000": lambda: orders.handle_batch("a", batch_size=1001),
             "max_attempts must be a positive int": lambda: orders.handle_without_tx("a", max_attempts=0),
             "timeout must be a positive timedelta": lambda: orders.handle_without_tx("a", timeout="1s"),
+            "inbox_retention is 90 seconds, which is under an hour": lambda: orders.handle("a", inbox_retention=90),
             "order must be 'key' or 'none'": lambda: orders.handle_without_tx("a", order="nope"),
             "rate must be a number": lambda: orders.handle_without_tx("a", rate="fast"),
             "one argument": lambda: orders.handle_without_tx("a")(lambda tx, message: None),
