@@ -103,7 +103,7 @@ func (b *bench) drainTo(ctx context.Context, r *receiver) (err error) {
 	if _, err := pgstore.Migrate(ctx, db, pgstore.Options{Schema: schema}); err != nil {
 		return err
 	}
-	if _, err := db.Exec(ctx, `SELECT count(`+schema.Table("enqueue")+`('orders', $1, 'key-' || n, CASE n % 100 WHEN 50 THEN 'poison' ELSE 'order.created' END))
+	if _, err := db.Exec(ctx, `SELECT count(`+schema.Table("enqueue")+`('orders', $1::bytea, 'key-' || n, CASE n % 100 WHEN 50 THEN 'poison' ELSE 'order.created' END))
 		FROM generate_series(1, $2::int) AS n`, contender.NewMessage(0).Payload, r.n); err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func (b *bench) debeziumWay(ctx context.Context, url string, keys int) (w way, e
 func (b *bench) fillSchema(ctx context.Context, schema pgstore.Schema, keys int) error {
 	_, err := pgstore.Migrate(ctx, b.admin, pgstore.Options{Schema: schema})
 	if err == nil {
-		_, err = b.admin.Exec(ctx, `SELECT count(`+schema.Table("enqueue")+`('orders', $1, 'key-' || n % $3::int, 'order.created')) FROM generate_series(1, $2::int) AS n`,
+		_, err = b.admin.Exec(ctx, `SELECT count(`+schema.Table("enqueue")+`('orders', $1::bytea, 'key-' || n % $3::int, 'order.created')) FROM generate_series(1, $2::int) AS n`,
 			contender.NewMessage(0).Payload, b.n, keys)
 	}
 	if err == nil {

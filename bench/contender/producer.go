@@ -96,7 +96,7 @@ const (
 
 	insertOrderSQL     = `INSERT INTO orders (id, customer_id, amount_cents) VALUES ($1, $2, $3)`
 	insertBareSQL      = `INSERT INTO bare_outbox (id, topic, key, type, payload) VALUES ($1, $2, $3, $4, $5)`
-	enqueueFunctionSQL = `SELECT postrider.enqueue($1, $2, $3, $4)`
+	enqueueFunctionSQL = `SELECT postrider.enqueue($1, $2::bytea, $3, $4)`
 )
 
 // Setup makes the table of orders and the outboxes.

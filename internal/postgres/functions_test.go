@@ -109,8 +109,10 @@ func TestInboxFunctionsShareTheTableWithGo(t *testing.T) {
 		expectText(t, tx, want, `SELECT postrider.inbox_forget('billing', '1 day')`)
 	}
 	expectText(t, tx, "1203", `SELECT count(*) FROM postrider.inbox`)
-	if _, err := tx.Exec(t.Context(), `SELECT postrider.inbox_forget('billing', '-1 day')`); err == nil {
-		t.Error("a negative time forgets everything")
+	expectText(t, tx, "0", `SELECT postrider.inbox_forget('billing', '1 hour')`)
+	for _, short := range []string{"90", "59 minutes", "-1 day"} {
+		_, err := pool.Exec(t.Context(), `SELECT postrider.inbox_forget('billing', '`+short+`')`)
+		wantError(t, err, "write a unit, such as '30 days'")
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 
 const addedLine = "PERFORM 'audit $1?';"
 
-// editFunction adds a line to a function, as an administrator might.
+// editFunction adds a line to the first function with this name, as an administrator might.
 func editFunction(t *testing.T, pool *pgxpool.Pool, name string) {
-	definition := textOf(t, pool, `SELECT pg_get_functiondef($1::text::regproc)`, "postrider."+name)
+	definition := textOf(t, pool, `SELECT pg_get_functiondef(min(oid)) FROM pg_proc WHERE proname = $1`, name)
 	edited := strings.Replace(definition, "\nBEGIN\n", "\nBEGIN\n"+addedLine+"\n", 1)
 	if err := pool.AcquireFunc(t.Context(), func(c *pgxpool.Conn) error { return c.Conn().PgConn().Exec(t.Context(), edited).Close() }); err != nil {
 		t.Fatal(err)

@@ -39,10 +39,34 @@ func MigrateInbox(ctx context.Context, db DB, opts Options) (created bool, err e
 
 // inbox returns the parts of the migrations that create the inbox's table, and its functions.
 func (h history) inbox() history {
-	return history{{name: "inbox", text: h[0].text.Lookup("inbox")}, {name: "inbox functions", text: h[7].text.Lookup("inbox functions")}}
+	return history{
+		{name: "inbox", text: h[0].text.Lookup("inbox")},
+		{name: "inbox functions", text: h[7].text.Lookup("inbox functions")},
+		{name: "inbox retention", text: h[22].text.Lookup("inbox retention")},
+	}
 }
 
 func (h history) attemptInbox(ctx context.Context, tx pgx.Tx, opts Options) (applied []string, err error) {
+	if applied, err = h.createInbox(ctx, tx, opts); err != nil {
+		return nil, err
+	}
+	return applied, h.upgradeInbox(ctx, tx, opts.Schema)
+}
+
+// upgradeInbox replaces an inbox_forget that takes any retention, if the role may do so.
+func (h history) upgradeInbox(ctx context.Context, tx pgx.Tx, schema Schema) error {
+	var oid uint32
+	if err := tx.QueryRow(ctx, replaceableForgetSQL, schema.Quoted()).Scan(&oid); err != nil || oid == 0 {
+		return err
+	}
+	functions, err := h.inbox().functions(schema, 0)
+	if err != nil {
+		return err
+	}
+	return functions["inbox_forget(text, interval)"].restore(ctx, tx, oid)
+}
+
+func (h history) createInbox(ctx context.Context, tx pgx.Tx, opts Options) (applied []string, err error) {
 	if _, _, err := h.beginAttempt(ctx, tx, opts.Schema); err != nil && !errors.Is(err, errNoVersion) {
 		return nil, err
 	}
@@ -71,3 +95,11 @@ func (h history) attemptInbox(ctx context.Context, tx pgx.Tx, opts Options) (app
 
 // inboxPartsSQL reads whether the table exists, and whether the functions are missing and may be created.
 const inboxPartsSQL = `SELECT to_regclass($1) IS NOT NULL, to_regproc($2) IS NULL AND has_schema_privilege(to_regnamespace($3), 'CREATE') IS TRUE`
+
+const (
+	// forgetsTooSoonSQL is true in pg_proc for the inbox_forget of version 8.
+	forgetsTooSoonSQL = `proname = 'inbox_forget' AND strpos(prosrc, 'older_than is negative') > 0`
+	// replaceableForgetSQL is the oid of that function in the quoted schema $1, or 0 if it is absent or another role's.
+	replaceableForgetSQL = `SELECT coalesce(max(oid), 0) FROM pg_proc WHERE pronamespace = to_regnamespace($1) AND ` + forgetsTooSoonSQL +
+		` AND pg_has_role(proowner, 'USAGE') AND has_schema_privilege(pronamespace, 'CREATE')`
+)

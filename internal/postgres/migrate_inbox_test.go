@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/postgres"
+	"github.com/postrider/postrider/internal/testkit/vectors"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -70,6 +71,31 @@ func TestMigrateInboxRefuses(t *testing.T) {
 	for _, err := range []error{alone, all} {
 		if err == nil || !strings.Contains(err.Error(), `"inbox" already exists`) {
 			t.Errorf("with an application's own table inbox: %v", err)
+		}
+	}
+}
+
+func TestMigrateInboxMakesAnEarlierInboxRefuseAShortRetention(t *testing.T) {
+	t.Parallel()
+	pool, o := atVersion(t, 8, 1), postgres.Options{}
+	exec(t, pool, `ALTER FUNCTION postrider.inbox_forget SECURITY DEFINER`)
+	earlier := textOf(t, pool, `SELECT pg_get_functiondef('postrider.inbox_forget'::regproc)`)
+	consumer := asNewRole(t, pool, "consumer", `GRANT SELECT ON postrider.meta TO {role}`)
+	const forget = `SELECT postrider.inbox_forget('billing', '90')`
+	for _, migrate := range []func(postgres.DB){
+		func(db postgres.DB) { mustAnswer[bool](t)(postgres.MigrateInbox(t.Context(), db, o)) },
+		func(db postgres.DB) {
+			wantError(t, runStatement(t, db, packaged(vectors.ReadSchema(t, "postgresql").Inbox, o)), "")
+		},
+	} {
+		exec(t, pool, earlier)
+		migrate(consumer) // it may not replace the function, and still starts
+		exec(t, consumer, forget)
+		migrate(pool)
+		_, err := consumer.Exec(t.Context(), forget)
+		wantError(t, err, "under an hour")
+		if textOf(t, pool, `SELECT prosecdef::text FROM pg_proc WHERE proname = 'inbox_forget'`) != "true" {
+			t.Error("the function has lost its attribute")
 		}
 	}
 }

@@ -13,7 +13,7 @@ import "strings"
 // arguments (documentation, "Type Conversion"). The migrations refer to the other functions by name alone.
 //
 // The names of version 14 are ours at version 13 too, if 0.5.0 has completed a schema-only dump of 14.
-// For the same reason, those of versions 17, 20 and 21 are ours at any version if their definition shows it.
+// For the same reason, those of versions 17, 20, 21 and 23 are ours at any version if their definition shows it.
 const takenNamesSQL = `ARRAY(WITH present (number) AS (SELECT CASE WHEN version = 13 AND EXISTS (SELECT FROM pg_proc
 			WHERE pronamespace = schema_oid AND proname = 'capture_functions' AND strpos(prosrc, 'capture_trigger') > 0) THEN 14 ELSE version END),
 		relations (since, name) AS (VALUES (12, 'timer'), (12, 'timer_pkey'), (12, 'timer_due'), (12, 'timer_broken'), (13, 'backfill'), (14, 'capture_last'),
@@ -22,7 +22,8 @@ const takenNamesSQL = `ARRAY(WITH present (number) AS (SELECT CASE WHEN version 
 			UNION ALL SELECT 12, unnest('{schedule_bytes,scheduled,next_timer,await_timer,fire_timers}'::text[]), 0, 100
 			UNION ALL SELECT 13, unnest('{enqueue,uncapture,capture_name,capture_list,capture_watch,capture_check,capture_functions,capture_drop}'::text[]), 0, 100
 			UNION ALL SELECT 14, unnest('{capture_lastval,capture_trigger,capture_upgrade}'::text[]), 0, 100
-			UNION ALL VALUES (20, 'commit_order', 3, 3), (20, 'commit_trigger', 0, 0), (20, 'commit_install', 0, 2), (21, 'cron_enqueue', 0, 100))
+			UNION ALL VALUES (20, 'commit_order', 3, 3), (20, 'commit_trigger', 0, 0), (20, 'commit_install', 0, 2), (21, 'cron_enqueue', 0, 100),
+				(23, 'enqueue', 2, 9))
 	SELECT pg_describe_object(tableoid, oid, 0) FROM pg_class
 		WHERE relnamespace = schema_oid AND relname IN (SELECT name::name FROM relations WHERE since > (TABLE present))
 			AND (relname <> 'wake_budget' OR NOT EXISTS (SELECT FROM pg_proc
@@ -34,6 +35,7 @@ const takenNamesSQL = `ARRAY(WITH present (number) AS (SELECT CASE WHEN version 
 	UNION SELECT pg_describe_object(p.tableoid, oid, 0) FROM pg_proc AS p JOIN routines ON proname = name::name
 		WHERE pronamespace = schema_oid AND since > (TABLE present) AND pronargs - pronargdefaults <= most AND (pronargs >= fewest OR provariadic <> 0)
 			AND (proname <> 'enqueue' OR proargtypes::text <> array_to_string('{text,bytea,text,text,json,text,timestamptz,timestamptz,uuid}'::regtype[]::oid[], ' '))
+			AND (since <> 23 OR strpos(prosrc, 'may stand for bytes') = 0)
 			AND (proname <> 'inbox_claim' OR strpos(prosrc, 'postrider inbox ') = 0)
 			AND (proname NOT IN ('idle_state', 'commit_trigger', 'commit_install') OR strpos(prosrc, 'wake_budget') = 0)
 			AND (proname <> 'commit_order' OR strpos(prosrc, 'postrider topics') = 0)

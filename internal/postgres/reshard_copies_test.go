@@ -74,7 +74,7 @@ func TestEachCopyOfAReshardKeepsAllFields(t *testing.T) {
 			var old string
 			o := splitOptions(12)
 			o.Progress = func(int64) {
-				old = textOf(t, pool, `SELECT replace(pg_get_functiondef('postrider.enqueue'::regproc), 'FUNCTION postrider.enqueue', 'FUNCTION public.running')`)
+				old = textOf(t, pool, `SELECT replace(pg_get_functiondef('`+enqueueBytes+`'::regprocedure), 'FUNCTION postrider.enqueue', 'FUNCTION public.running')`)
 			}
 			_, err := postgres.NewAdmin(pool, "").Resharder().Run(t.Context(), o)
 			wantError(t, err, "")

@@ -110,7 +110,7 @@ func TestReshardDoesNotMakeRestoredRowsLookUnread(t *testing.T) {
 func TestReshardCopiesOwnersPrivilegesAndOptions(t *testing.T) {
 	t.Parallel()
 	pool := migrated(t, postgres.Options{Shards: 1})
-	exec(t, pool, `GRANT USAGE, CREATE ON SCHEMA postrider TO pg_monitor; GRANT EXECUTE ON FUNCTION postrider.shard_of, postrider.enqueue TO pg_monitor;
+	exec(t, pool, `GRANT USAGE, CREATE ON SCHEMA postrider TO pg_monitor; GRANT EXECUTE ON FUNCTION postrider.shard_of, `+enqueueBytes+` TO pg_monitor;
 		ALTER TABLE postrider.log_0 OWNER TO pg_monitor; ALTER TABLE postrider.log_0 SET (fillfactor = 90, toast.autovacuum_enabled = off);
 		GRANT SELECT (topic), DELETE ON postrider.log_0 TO pg_signal_backend WITH GRANT OPTION; GRANT USAGE ON postrider.log_0_seq TO PUBLIC;
 		ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC; ALTER VIEW postrider.messages SET (security_barrier = true);

@@ -82,6 +82,7 @@ GRANT USAGE ON SCHEMA {{.Schema}} TO {{.All}};
 
 -- These need no grant of their own: they read and write nothing without the privileges of a writer or a consumer.
 GRANT EXECUTE ON FUNCTION {{functions "enqueue_message checked_payload enqueued inbox_record inbox_forget"}} TO PUBLIC;
+GRANT EXECUTE ON FUNCTION {{.Schema}}.enqueue(text, text, text, text, json, text, timestamptz, timestamptz, uuid) TO PUBLIC;
 
 -- An application enqueues. It reads no message and chooses no number.
 GRANT EXECUTE ON FUNCTION {{functions "enqueue enqueue_text lock_keys shard_of"}} TO {{.Writer}};

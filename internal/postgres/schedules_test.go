@@ -64,7 +64,7 @@ func TestRunsNeedNoPrivilegeOnEnqueue(t *testing.T) {
 	pool := migrated(t, postgres.Options{Shards: 1})
 	asNewRole(t, pool, "owner", `GRANT ALL ON ALL TABLES IN SCHEMA postrider TO {role}; GRANT ALL ON ALL SEQUENCES IN SCHEMA postrider TO {role};
 		ALTER FUNCTION postrider.cron_enqueue OWNER TO {role};
-		ALTER FUNCTION postrider.enqueue SECURITY DEFINER; REVOKE ALL ON FUNCTION postrider.enqueue, postrider.shard_of FROM PUBLIC`)
+		ALTER FUNCTION `+enqueueBytes+` SECURITY DEFINER; REVOKE ALL ON FUNCTION `+enqueueBytes+`, postrider.shard_of FROM PUBLIC`)
 	relay := asNewRole(t, pool, "relay", `GRANT SELECT, INSERT, UPDATE ON postrider.cron TO {role}; GRANT EXECUTE ON FUNCTION postrider.cron_enqueue TO {role}`)
 	wantError(t, declareSchedules(t, postgres.Schedules(relay, ""))(1), "")
 	wantPlaced(t, pool, "", 1, 20)

@@ -181,9 +181,9 @@ func harden(t *testing.T, pool *pgxpool.Pool) *pgxpool.Pool {
 	exec(t, pool, textOf(t, pool, `SELECT string_agg(format('ALTER TABLE %s OWNER TO pg_database_owner', oid::regclass), ';')
 		FROM pg_class WHERE relnamespace = 'postrider'::regnamespace AND (relkind IN ('r', 'v') OR relname = 'capture_last')`))
 	exec(t, pool, `ALTER SCHEMA postrider OWNER TO pg_database_owner`)
-	for _, name := range []string{"enqueue", "takes_topic"} {
-		exec(t, pool, fmt.Sprintf(`ALTER FUNCTION postrider.%[1]s SECURITY DEFINER SET search_path = "a, b", pg_temp SET work_mem = '7MB';
-			ALTER FUNCTION postrider.%[1]s OWNER TO pg_write_all_data`, name))
+	for _, name := range []string{enqueueBytes, "postrider.takes_topic"} {
+		exec(t, pool, fmt.Sprintf(`ALTER FUNCTION %[1]s SECURITY DEFINER SET search_path = "a, b", pg_temp SET work_mem = '7MB';
+			ALTER FUNCTION %[1]s OWNER TO pg_write_all_data`, name))
 	}
 	return pool
 }

@@ -87,7 +87,7 @@ func (h history) render(in scriptInput) (string, error) {
 		"From": in.from, "Latest": len(h), "CompatibleFrom": h.compatibleFrom(len(h)), "Steps": steps,
 		"Inbox": in.inboxOnly, "Anchor": anchor, "Attempts": in.attempts, "LockWait": milliseconds(lockWait),
 		"Tables": strings.Join(tables, "|"), "Functions": names, "DumpVersion": dumpVersionSQL, "LaterCounts": laterCountsSQL,
-		"HasTriggers": !in.inboxOnly && len(h) >= triggersSince, "InstallsTriggers": in.alone,
+		"HasTriggers": !in.inboxOnly && len(h) >= triggersSince, "InstallsTriggers": in.alone, "ForgetsTooSoon": forgetsTooSoonSQL,
 		"Taken":      takenNamesSQL,
 		"Namesake":   strings.ReplaceAll(namesakeSQL, "{name}", "schema_name"),
 		"Attributes": attributesSQL + " AND pronamespace = schema_oid AND proname IN (" + names + ")",
@@ -99,14 +99,17 @@ const laterCountsSQL = `ARRAY(SELECT split_part(typname, '_', 3)::int FROM pg_ty
 
 // dumpVersionSQL infers the version of a schema from its objects. Each migration needs a line, unless it only
 // replaces functions and so can run again. Version 19 adds no object to 18. From version 12 on, a function has its
-// signature, because the application of an earlier version may have one with the same name.
+// signature, because the application of an earlier version may have one with the same name. Version 23 shows in a
+// function that it replaces: the one that it adds outlasts the restore of an earlier dump.
 const dumpVersionSQL = `(SELECT max(number) FROM (VALUES (1, 'cursor.pos'), (2, 'enqueue_text'), (3, 'member.report'), (4, 'parked.history'),
 			(5, 'fleet.relay'), (7, 'cursor.destination'), (8, 'enqueue_message'), (9, 'member.erased_at'), (11, 'cursor.coverage'),
 			(12, 'fire_timers(timestamptz, timestamptz, integer, bigint, interval)'), (13, 'capture_functions(regclass, text, jsonb)'),
 			(14, 'capture_trigger(text, jsonb)'), (17, 'inbox_claim(text, uuid[])'), (19, 'partition_names_'),
-			(20, 'commit_order(name, bigint, xid8)'), (21, 'cron_enqueue(text, text, timestamptz, uuid)'), (22, 'parked.give_up_error')) AS added (number, object)
+			(20, 'commit_order(name, bigint, xid8)'), (21, 'cron_enqueue(text, text, timestamptz, uuid)'), (22, 'parked.give_up_error'),
+			(23, '::regprocedure')) AS added (number, object)
 		WHERE object IN (SELECT unnest(ARRAY[proname::text, ` + signatureSQL + `]) FROM pg_proc WHERE pronamespace = schema_oid
 			UNION ALL SELECT substring(prosrc FROM 'partition_names_') FROM pg_proc WHERE pronamespace = schema_oid AND proname = 'capture_watch'
+			UNION ALL SELECT substring(prosrc FROM '::regprocedure') FROM pg_proc WHERE pronamespace = schema_oid AND proname = 'capture_check'
 			UNION ALL SELECT relname || '.' || attname FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid WHERE relnamespace = schema_oid))`
 
 // placeholders escapes what drivers and migration tools rewrite even inside quotes, and the script's

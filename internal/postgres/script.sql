@@ -56,6 +56,9 @@ END IF;
 IF owner_role IS NULL OR to_regproc(schema_id || '.inbox_record') IS NULL THEN
 	steps := steps || {{(index .Steps 1).SQL}};
 END IF;
+IF steps <> '{}' OR EXISTS (SELECT FROM pg_proc WHERE pronamespace = schema_oid AND {{.ForgetsTooSoon}} AND pg_has_role(proowner, 'MEMBER')) THEN
+	steps := steps || {{(index .Steps 2).SQL}};
+END IF;
 {{else}}
 shards := (SELECT split_part(typname, '_', 3) FROM pg_type WHERE typnamespace = schema_oid AND typname ~ '^key_of_[0-9]+_shards$');
 shard_counts := shards || {{.LaterCounts}};

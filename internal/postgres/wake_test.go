@@ -224,7 +224,7 @@ func TestProducersNeedNoPrivilegeToNotify(t *testing.T) {
 	pool := migratedOn(t, pgtest.Server(t), 1)
 	exec(t, pool, `CREATE ROLE writer; GRANT USAGE ON SCHEMA postrider TO writer; GRANT INSERT ON ALL TABLES IN SCHEMA postrider TO writer;
 		GRANT USAGE ON postrider.log_0_seq TO writer;
-		GRANT EXECUTE ON FUNCTION postrider.enqueue, postrider.shard_of TO writer;
+		GRANT EXECUTE ON FUNCTION `+enqueueBytes+`, postrider.shard_of TO writer;
 		REVOKE ALL ON ALL FUNCTIONS IN SCHEMA postrider FROM PUBLIC`)
 	exec(t, pool, `REVOKE ALL ON postrider.wake_budget FROM PUBLIC`)
 	eachProducer(t, pool, "SET LOCAL ROLE writer", "", func(name string, produce func()) {
@@ -287,10 +287,11 @@ func TestTheMigrationForWakingNeedsNoDomain(t *testing.T) {
 	server := pgtest.Server(t)
 	pool := migratedOn(t, server, 4)
 	exec(t, pool, `UPDATE postrider.meta SET value = '16' WHERE name = 'version'; DROP SEQUENCE postrider.wake_budget;
-		DROP TABLE postrider.cron; DROP FUNCTION postrider.cron_enqueue;
+		DROP TABLE postrider.cron; DROP FUNCTION postrider.cron_enqueue, `+enqueueText+`;
 		DROP FUNCTION postrider.idle_state, postrider.inbox_claim, postrider.commit_trigger, postrider.commit_order, postrider.commit_install CASCADE;
 		CREATE ROLE deploy LOGIN; GRANT ALL ON SCHEMA postrider TO deploy; GRANT ALL ON ALL TABLES IN SCHEMA postrider TO deploy;
-		ALTER TABLE postrider.meta OWNER TO deploy; ALTER TABLE postrider.parked OWNER TO deploy; ALTER FUNCTION postrider.capture_watch OWNER TO deploy`)
+		ALTER TABLE postrider.meta OWNER TO deploy; ALTER TABLE postrider.parked OWNER TO deploy; ALTER FUNCTION postrider.capture_watch OWNER TO deploy;
+		ALTER FUNCTION postrider.capture_check OWNER TO deploy`)
 	conn := mustAnswer[*pgx.Conn](t)(pgx.Connect(t.Context(), server.URL("postgres")))
 	defer conn.Close(context.Background()) //nolint:errcheck
 	exec(t, conn, `SET SESSION AUTHORIZATION deploy`)

@@ -71,7 +71,8 @@ func TestReleasedGrantsAndNewFunctions(t *testing.T) {
 			as := releasedRoles(t, version, db)
 			succeed(t, as("owner"), "migrate", "up")
 			for sql, may := range map[string]string{
-				`SELECT (SELECT count(*) FROM postrider.enqueued()) = 0`:                                                                             "writer",
+				`SELECT postrider.enqueue('t', '{}') IS NOT NULL`:        "writer",
+				`SELECT (SELECT count(*) FROM postrider.enqueued()) = 0`: "writer",
 				`SELECT id IN (SELECT e.id FROM postrider.enqueued() AS e WHERE e.id = m.id) FROM postrider.enqueue_message('t', '{}', 1) AS m (id)`: "writer",
 				`SELECT postrider.inbox_record('new', gen_random_uuid())`:                                                                            "consumer",
 				`SELECT cardinality(postrider.inbox_claim('new', ARRAY[gen_random_uuid()])) = 1`:                                                     "consumer",
@@ -200,7 +201,11 @@ func releasedRoles(t *testing.T, version, db string) (as func(role string) strin
 	}
 	// Roles belong to the whole server, so their names get the random end of the database's name.
 	prefix := "r" + u.Path[len(u.Path)-8:] + "_"
-	exec(roleNames.ReplaceAllString(string(script), prefix+"$1"))
+	// The scripts before 0.6.0 name enqueue without a signature, which the server refuses after the migration.
+	enqueue := column(t, handle, `SELECT string_agg(oid::regprocedure::text, ', ') FROM pg_proc WHERE proname = 'enqueue'`)[0]
+	withSignatures := strings.NewReplacer(`"postrider".enqueue,`, enqueue+",",
+		`.enqueue'::regproc,`, `.enqueue(text, bytea, text, text, json, text, timestamptz, timestamptz, uuid)'::regprocedure,`)
+	exec(roleNames.ReplaceAllString(withSignatures.Replace(string(script)), prefix+"$1"))
 	for _, role := range roles {
 		t.Cleanup(func() { exec(`DROP OWNED BY ` + prefix + role + ` CASCADE; DROP ROLE ` + prefix + role) })
 		exec(`ALTER ROLE ` + prefix + role + ` LOGIN PASSWORD 'for-the-test'`)

@@ -54,7 +54,7 @@ const obstaclesSQL = `SELECT coalesce(why, ''), coalesce(step = 1, false)
 				WHERE tgenabled IS DISTINCT FROM 'A'
 			UNION ALL SELECT 4, 'has a trigger whose function was changed' FROM fired WHERE NOT prosecdef OR prosrc !~ t.body
 			UNION ALL SELECT 5, 'has a trigger whose owner ' || proowner::regrole || ' lacks the privilege to enqueue' FROM fired
-				WHERE NOT has_function_privilege(proowner, to_regproc(format('%I.enqueue', t.outbox)), 'EXECUTE')
+				WHERE NOT has_function_privilege(proowner, to_regprocedure(format('%I.enqueue(text, bytea, text, text, json, text, timestamptz, timestamptz, uuid)', t.outbox)), 'EXECUTE')
 		) AS obstacle (step, why) ORDER BY step, length(why), why LIMIT 1
 	) AS first ON true ORDER BY place`
 

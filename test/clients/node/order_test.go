@@ -103,7 +103,7 @@ for (const [name, args] of Object.entries({
 	payload: ['orders', Buffer.alloc(16777217), '{}', 'k'], none: ['orders', null, '{}', 'k'], key: ['orders', 'p', '{}', 'k'.repeat(1025)],
 })) {
 	try {
-		await client.query('SELECT postrider.enqueue(topic => $1, payload => $2, headers => $3, key => $4)', args);
+		await client.query('SELECT postrider.enqueue(topic => $1, payload => $2::bytea, headers => $3, key => $4)', args);
 		said[name] = 'nothing';
 	} catch (err) {
 		said[name] = err.message;

@@ -97,7 +97,7 @@ func (e *enqueuer) run(url string) {
 			return tx.Commit()
 		},
 		func(m outbox.Message) error {
-			_, err := pool.Exec(ctx, `SELECT postrider.enqueue(topic => $1, payload => $2, key => $3, type => $4, headers => $5::text::json)`,
+			_, err := pool.Exec(ctx, `SELECT postrider.enqueue(topic => $1, payload => $2::bytea, key => $3, type => $4, headers => $5::text::json)`,
 				m.Topic, m.Payload, m.Key, m.Type, `{"h":"`+strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\t", `\t`).Replace(odd)+`"}`)
 			return err
 		},

@@ -53,7 +53,8 @@ func TestMigrateUpCompletesAnEmptySQLiteDump(t *testing.T) {
 }
 
 func TestMigrateUpReportsEditedFunctions(t *testing.T) {
-	const edit = `DO $do$ BEGIN EXECUTE replace(pg_get_functiondef('postrider.enqueue'::regproc), 'RETURN id;', 'PERFORM 1; RETURN id;'); END $do$`
+	const edit = `DO $do$ BEGIN EXECUTE replace(pg_get_functiondef('postrider.enqueue(text, bytea, text, text, json, text, timestamptz, timestamptz, uuid)'::regprocedure),
+		'RETURN id;', 'PERFORM 1; RETURN id;'); END $do$`
 	db := pgtest.Database(t)
 	up := []string{"migrate", "up", "--db", db}
 	world{}.run(t, up...).wantExit(0)
