@@ -1,12 +1,15 @@
 """Finds the handlers of installed apps, and those of the task backends."""
 
 import inspect
+import linecache
 import pkgutil
+import re
 import sys
+import traceback
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import import_module
 from pathlib import Path
-from types import FunctionType, ModuleType
+from types import FunctionType, LazyImportType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from .._handler import Handler
@@ -20,6 +23,7 @@ if TYPE_CHECKING:
 Entry = tuple[str, Given]
 
 _NOT_IMPORTED = ("__main__", "conftest", "tests")
+_DECORATOR = re.compile(r"\s*@[\w.]+\.handle(_without_tx|_batch)?\(")
 
 
 def find_handlers(using: str = "default") -> list[Handler | Mapping[str, Any]]:
@@ -52,9 +56,25 @@ def _of_tasks(name: str) -> Iterator[Entry]:
     try:
         module = import_module(name)
     except ModuleNotFoundError as error:
-        log.warning("cannot look for handlers in %s: %s", name, error)
+        _skip_unless_needed(name, error)
     else:
         yield from of_module(module)
+
+
+def _skip_unless_needed(path: str, error: Exception) -> None:
+    """Raise the error of an import if it has hit a module that declares handlers, or if the app's own name is wrong."""
+    files = {frame.filename for frame in traceback.extract_tb(error.__traceback__) if frame.name == "<module>"}
+    declares_handlers = any(_DECORATOR.match(line) for file in files for line in linecache.getlines(file))
+    package = path.partition(".")[0]
+    is_misspelled = not files and isinstance(error, ImportError) and str(error.name).partition(".")[0] == package
+    if declares_handlers or is_misspelled:
+        raise error
+    log.warning("cannot look for handlers in %s: %s", path, error)
+
+
+def _is_application(name: str) -> bool:
+    """Whether this part of a module's name is not that of a test or a script."""
+    return name not in _NOT_IMPORTED and not name.startswith("test_")
 
 
 def _import_submodules(package: ModuleType) -> None:
@@ -62,7 +82,7 @@ def _import_submodules(package: ModuleType) -> None:
     names = {module.name for module in pkgutil.iter_modules(folders)}
     names.update(file.parent.name for folder in folders for file in Path(folder).glob("*/*.py"))  # without __init__.py
     for name in sorted(names):
-        if name.isidentifier() and name not in _NOT_IMPORTED and not name.startswith("test_"):
+        if name.isidentifier() and _is_application(name):
             _import_submodules(import_module(f"{package.__name__}.{name}"))
 
 
@@ -73,9 +93,8 @@ def of_module(module: ModuleType) -> Iterator[Entry]:
     """
     if "handlers" in module.__name__.split("."):
         _import_submodules(module)
-    submodules = sorted(name for name in sys.modules.copy() if name.startswith(f"{module.__name__}."))
-    for source in [module, *filter(None, map(sys.modules.get, submodules))]:
-        for name, value in vars(source).copy().items():
+    for source in _with_submodules(module):
+        for name, value in _globals_of(source):
             path = f"{source.__name__}.{name}"
             if _is_hidden_handler(value):
                 raise TypeError(f"{path} would never run: make the decorator of its Topic the outermost one")
@@ -85,8 +104,29 @@ def of_module(module: ModuleType) -> Iterator[Entry]:
                 yield from ((f"{path}[{index}]", item) for index, item in enumerate(value) if _is_handler(item))
 
 
-def report_others(found: Iterable[Entry]) -> None:
-    """Warn of the handlers in other imported modules. Raise ValueError if a route would lack one of its functions."""
+def _with_submodules(module: ModuleType) -> Iterator[ModuleType]:
+    """This includes those that a lazy import loads while the caller reads an earlier one."""
+    yield module
+    seen: set[str] = set()
+    while names := sorted(name for name in sys.modules.copy().keys() - seen if name.startswith(f"{module.__name__}.")):
+        seen.update(names)
+        yield from filter(None, map(sys.modules.get, names))
+
+
+def _globals_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
+    """Only resolving a lazy import shows whether it is a handler. It may also be of a library that a worker lacks."""
+    for name, value in vars(module).copy().items():
+        if type(value) is LazyImportType:
+            try:
+                value = getattr(module, name)
+            except Exception as error:
+                _skip_unless_needed(f"{module.__name__}.{name}", error)
+                continue
+        yield name, value
+
+
+def refuse_others(found: Iterable[Entry]) -> None:
+    """Raise ValueError if another imported module has a handler that would not run. Tests may have their own."""
     running = [given for _, given in found if isinstance(given, Handler)]
     names = {handler.name for handler in running}
     taken = set(map(_subscription, running))
@@ -96,8 +136,11 @@ def report_others(found: Iterable[Entry]) -> None:
         advice = "import it in the module `handlers` of an installed app"
         if handler.name in names:
             raise ValueError(f"{path} is part of the route {handler.name!r}, but would not run: {advice}")
-        log.warning("the handler %s will not run in this worker: %s, or pass its dotted path", path, advice)
-        taken.add(_subscription(handler))
+        if all(map(_is_application, path.split(".")[:-1])):
+            raise ValueError(
+                f"the handler {path} would not run: {advice}, as with `from {' import '.join(path.rsplit('.', 1))}`. "
+                "If another worker runs it, pass this one's dotted paths and queues"
+            )
 
 
 def _subscription(handler: Handler) -> tuple[str, str, str]:

@@ -30,9 +30,9 @@ def select(paths: Sequence[str], queues: Sequence[str], database: str) -> list[E
         entries += _discovery.of_queues(database, queues) if queues else []
     else:
         entries = [*_discovery.of_apps(), *_discovery.of_queues(database)]
-        _discovery.report_others(entries)
-    if not entries:
-        raise ValueError(_NOTHING_FOUND)
+        if not entries:
+            raise ValueError(_NOTHING_FOUND)
+        _discovery.refuse_others(entries)
     return _discovery.unique(entries)
 
 

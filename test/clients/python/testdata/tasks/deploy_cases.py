@@ -88,11 +88,6 @@ def change_session():
     note_and_change_session()
 
 
-@orders.handle_without_tx("sessions", concurrency=1)
-def change_session_in_handler(message):
-    note_and_change_session()
-
-
 def enqueue_from_other_code(task, *args, **kwargs):
     payload = {"task": task.module_path, "queue": "default", "args": args, "kwargs": kwargs}
     with transaction.atomic():
@@ -124,7 +119,15 @@ class Worker(TransactionTestCase):
     def test_a_handler_inherits_no_session(self):
         for _ in range(2):
             publish(orders, 1)
-        self.assertEqual(work(f"{__name__}.change_session_in_handler"), ["new", "new"])
+        self.assertEqual(work("store.test_handlers.change_session"), ["new", "new"])
+
+    def test_what_a_failing_handler_calls_commits_once(self) -> None:
+        publish(orders, 1)
+        with self.assertLogs("postrider"):
+            for _ in range(20):  # a run can end before a retry is due
+                if work("store.test_handlers.fail_twice", "--queue", "default"):
+                    break
+        self.assertEqual(work("--queue", "default"), ["async", "atomic", "task", "task of async code"])
 
 
 class InATestCase(TestCase):

@@ -305,12 +305,40 @@ class Configuration(SimpleTestCase):
         self.install({"models.py": declaring("a"), "tasks.py": declaring("b")})
         self.assertLessEqual({"a", "b"}, {getattr(handler, "name", None) for handler in find_handlers()})
 
-    def test_what_is_left_out_is_reported(self):
-        self.install({"views.py": declaring("a"), "tasks.py": "import missing_library"})
-        import_module("extra.views")
+    def test_lazy_imports(self) -> None:
+        files = {"billing.py": declaring("a"), "tasks/mail.py": declaring("b"), "pdf.py": "import missing_library"}
+        handlers = "lazy import missing_library\nlazy from .billing import handle\nlazy from .pdf import render"
+        self.install({"handlers.py": handlers, "tasks/__init__.py": "lazy from .mail import orders", **files})
+        with self.assertLogs("postrider", "WARNING"):
+            self.assertLessEqual({"a", "b"}, {getattr(handler, "name", None) for handler in find_handlers()})
+
+    def test_a_handler_that_cannot_be_imported_is_not_skipped(self) -> None:
+        broken = "import missing_library\n" + declaring("a")
+        for files, error in [
+            ({"tasks.py": broken}, "missing_library.*tasks.py"),
+            ({"handlers.py": "lazy from .billing import handle", "billing.py": broken}, "missing_library.*billing.py"),
+            ({"handlers.py": "lazy from .biling import handle"}, "extra.biling"),
+        ]:
+            with self.subTest(error):
+                self.install(files)
+                self.assertRaisesRegex(CommandError, error, work_without_database)
+            self.doCleanups()
+
+    def test_tasks_for_another_queue_are_skipped(self) -> None:
+        self.install({"tasks.py": "import missing_library"})
         with self.assertLogs("postrider", "WARNING") as logs:
             work_without_database()
-        self.assertRegex("\n".join(logs.output), r"(?s)extra.tasks.*missing_library.*extra.views.handle will not run")
+        self.assertRegex(logs.output[0], "extra.tasks.*missing_library")
+
+    def test_a_handler_that_would_not_run_is_refused_unless_it_is_a_tests(self) -> None:
+        self.install({"views.py": declaring("a"), "tests.py": declaring("b"), "handlers.py": ""})
+        import_module("extra.tests")
+        work_without_database()
+        import_module("extra.views")
+        with self.assertRaisesRegex(CommandError, "extra.views.handle would not run") as caught:
+            work_without_database()
+        exec(str(caught.exception).split("`")[-2], vars(import_module("extra.handlers")))
+        work_without_database()
 
     def test_a_route_does_not_run_without_one_of_its_handlers(self):
         self.install({"views.py": declaring("mail", topic="refunds")})
