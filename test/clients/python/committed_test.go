@@ -18,7 +18,7 @@ func TestTheHelpersForCodeThatCommits(t *testing.T) {
 		python, dir := pyclient.Python(t), t.TempDir()
 		must(0, os.CopyFS(dir, os.DirFS("testdata")))
 		env := []string{database, "VECTORS=" + must(filepath.Abs(vectors)), searchPath(python), keepBytecode}
-		run(t, dir, env, python, "-m", "unittest", "test_committed", "test_joined_session")
+		run(t, dir, env, python, "-m", "unittest", "test_committed", "test_joined_session", "test_after_commit")
 	}
 	t.Run("postgresql", func(t *testing.T) {
 		_, urls := database(t)

@@ -1,7 +1,9 @@
 """Looks after what a call uses besides its `tx`: Flask's application context, and other SQLAlchemy sessions."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any
 
 from . import _other_sessions
@@ -17,9 +19,13 @@ _ROLLED_BACK = (
     "{} (see docs/guide/flask.md)"
 )
 ROLLED_BACK_BESIDE_TX = _ROLLED_BACK.format("pass transaction=db.session to work(), and write through that session")
-_NOT_COMMITTED = (
-    "worker %s: the handler left uncommitted writes in a SQLAlchemy session that is not its tx, so they may be lost "
-    "although the message counts as handled: commit that session in the handler, or write through tx"
+NOT_COMMITTED = (
+    "the handler left uncommitted writes in a SQLAlchemy session that is not its tx: call session.commit() or "
+    "session.rollback() in the handler, or pass transaction=Session to work() if that is your scoped_session"
+)
+_IN_ANOTHER_THREAD = (
+    "worker %s: a SQLAlchemy session that the handler used in another thread has uncommitted writes. If they are the "
+    "handler's, they may be lost: commit that session in its thread"
 )
 
 _LIBRARIES = ("postrider", "sqlalchemy", "psycopg", "psycopg2", "psycopg_pool", "asyncpg", "django")
@@ -30,8 +36,10 @@ _warned: set[str] = set()  # names of handlers
 class Ambient:
     """It belongs to one attempt."""
 
-    def __init__(self, handler: HandlerConfig) -> None:
+    def __init__(self, handler: HandlerConfig, *, has_middleware: bool) -> None:
         self.handler = handler
+        self.may_commit_later = has_middleware  # whether the application's code surrounds the handler
+        self.sessions: Iterable[Any] = ()  # those that the handler has used
         self.error: BaseException | None = None  # for teardown, even if the transaction swallows it
         self.teardowns: list[Teardown] = []  # for `tear_down`
         self.flask = FlaskContext(self.teardowns)
@@ -67,15 +75,19 @@ class Ambient:
         manager = transaction()
         module = getattr(getattr(manager, "func", type(manager)), "__module__", "")  # contextlib's managers have `func`
         is_scoped = is_instance(getattr(transaction, "__self__", transaction), "sqlalchemy.orm", "scoped_session")
-        self.may_tear_down_early = str(module).partition(".")[0] in _LIBRARIES and not is_scoped
+        is_own = str(module).partition(".")[0] not in _LIBRARIES
+        self.may_tear_down_early = not is_own and not is_scoped
+        self.may_commit_later |= is_own
         return manager
 
     @contextmanager
-    def checking_sessions(self) -> Iterator[None]:
-        """Fail if teardown discards writes of the handler. It may also commit them, so it has to run to show that."""
-        with _other_sessions.watching() as sessions:
+    def checking_sessions(self, tx: object = None) -> Iterator[None]:
+        """Fail if writes of the handler will not commit. Teardown may commit them, so it has to run to show that."""
+        with _other_sessions.watching(tx) as self.sessions:
             yield
-        self.uncommitted = _other_sessions.with_writes(sessions)
+        self.uncommitted = _other_sessions.with_writes(self.sessions)
+        if self.flask.callers is None and not self.may_commit_later and self.has_unsaved_writes():
+            raise (PermanentError if self.handler.kind is Kind.WITHOUT_TX else RuntimeError)(NOT_COMMITTED)
         if not self.uncommitted or not self.may_tear_down_early or not self.flask.is_current():
             return
         self.flask.pop(None)
@@ -85,11 +97,31 @@ class Ambient:
             raise PermanentError(_ROLLED_BACK.format("call db.session.commit() in a handler without a transaction"))
         raise RuntimeError(ROLLED_BACK_BESIDE_TX)
 
-    def warn_of_uncommitted(self) -> None:
-        """The application may still commit them, as in a later call."""
+    def has_unsaved_writes(self) -> bool:
+        """Call it in the call's thread. A transaction that has ended can no longer belong to another call."""
+        return any(
+            not other.is_committed and (other.is_ended or other.is_of_this_thread()) for other in self.uncommitted
+        )
+
+    def roll_back_sessions(self) -> None:
+        """Discard what the call has left uncommitted. Otherwise its retry would commit that too."""
+        asyncio_extension = sys.modules.get("sqlalchemy.ext.asyncio")
+        for session in _other_sessions.leave(self.sessions):
+            if asyncio_extension and (proxy := asyncio_extension.async_session(session)):
+                self.teardowns.append(partial(_roll_back_async, proxy))
+            elif session is not self.flask.callers_session:
+                with suppress(Exception):  # a broken connection loses the writes too
+                    session.rollback()
+
+    def warn_of_other_threads(self) -> None:
         if self.handler.name not in _warned and not all(other.is_committed for other in self.uncommitted):
             _warned.add(self.handler.name)
-            log.warning(_NOT_COMMITTED, self.handler.name)
+            log.warning(_IN_ANOTHER_THREAD, self.handler.name)
+
+
+async def _roll_back_async(session: Any) -> None:
+    with suppress(Exception):
+        await session.rollback()
 
 
 def _any_rolled_back(transactions: list[_other_sessions.Transaction]) -> bool:

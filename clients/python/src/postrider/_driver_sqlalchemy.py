@@ -1,13 +1,29 @@
 """The drivers for SQLAlchemy's connections and sessions."""
 
-from contextlib import AbstractContextManager, nullcontext
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from typing import Any
 
-from . import _deadlocks, _session_routing, _sqlite, _uncommitted
-from ._drivers import MYSQL, ROLLED_BACK, Driver, NoTransactionError, check_database, is_instance, without_commit
+from . import _after_commit, _deadlocks, _session_routing, _sqlite, _uncommitted
+from ._drivers import (
+    MYSQL,
+    ROLLED_BACK,
+    Driver,
+    NoTransactionError,
+    check_database,
+    is_instance,
+    override,
+    without_commit,
+)
 from ._schema import Migration
 from ._sql import Statement
+
+_NO_CLOSE = (
+    "a handler runs in the transaction of this session, so it must not end the session: remove close(), remove() or "
+    "the `with` around the session"
+)
 
 
 class SQLAlchemy(Driver):
@@ -29,6 +45,9 @@ class SQLAlchemy(Driver):
     def is_open(self) -> Any:
         if not self.autobegin and not self.sync.in_transaction():
             return False
+        # First, because the statements below would count as the application's writes.
+        if self.is_for_change and self.is_session and _after_commit.has_only_read(self.sync):
+            raise NoTransactionError(_after_commit.refusal(is_async=self.is_async))
         connection = self.connection()
         if connection.dialect.name in MYSQL:
             if _deadlocks.lost_in_sqlalchemy(connection, partial(self.execute, connection)):
@@ -47,6 +66,8 @@ class SQLAlchemy(Driver):
         if self.must_flush(statement):
             self.sync.flush()
         connection = self.connection()
+        if self.is_session and (statement.needs_data or self.autobegin):  # PostgreSQL gets these as a SELECT
+            _after_commit.note_intent(self.sync)
         if self.is_session and statement.needs_data:
             _session_routing.guard_commit(self.sync)
         if connection.dialect.name in MYSQL:
@@ -79,8 +100,23 @@ class SQLAlchemy(Driver):
         is_joined = is_instance(self.sync.bind, "sqlalchemy", "Connection") and self.sync.bind.in_transaction()
         return self.tx.bind if is_joined else None
 
-    def forbid_commit(self) -> AbstractContextManager[None]:
-        return without_commit(self.sync, self.used) if self.is_session else without_commit(self.sync)
+    @contextmanager
+    def forbid_commit(self) -> Iterator[None]:
+        if not self.is_session:
+            with without_commit(self.sync):
+                yield
+            return
+        close = self.tx.close
+
+        def refuse_close() -> Any:
+            """After remove(), a scoped_session would make a new session, which could commit in each attempt."""
+            if sys.exception() is outer_error:
+                raise RuntimeError(_NO_CLOSE)
+            return close()  # the handler is failing, and its own error says more
+
+        outer_error = sys.exception()
+        with without_commit(self.sync, self.used), override(self.tx, "close", refuse_close):
+            yield
 
     def needs_commit(self) -> bool:
         return getattr(self.sync, "_trans_context_manager", None) is None

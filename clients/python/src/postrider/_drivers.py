@@ -53,6 +53,7 @@ class Driver:
     advice: str  # how to begin a transaction
     is_async = False
     autobegin = False  # whether is_open may let SQLAlchemy begin the transaction
+    is_for_change = False  # whether is_open is asked before an enqueue, schedule or cancel
 
     def __init__(self, tx: Any) -> None:
         self.tx = tx

@@ -34,6 +34,7 @@ class FlaskContext:
     def __init__(self, teardowns: list[Teardown]) -> None:
         self.teardowns = teardowns  # gets those that the call's task has to await
         self.callers = _current()
+        self.callers_session: Any = None  # which all calls share
         self.context: Any = None
         self.inherited: dict[str, object] = {}
 
@@ -43,7 +44,7 @@ class FlaskContext:
         context = self.callers.app.app_context()
         self.inherited = {name: value for name, value in vars(self.callers.g).copy().items() if name not in _SESSIONS}
         vars(context.g).update(self.inherited)
-        callers_session = _db_session(context.app)
+        callers_session = self.callers_session = _db_session(context.app)
         if _must_await(context):
             _make_current(context)
         else:

@@ -1,11 +1,13 @@
 """Finds writes that a handler leaves uncommitted in a SQLAlchemy Session other than its `tx`.
 
-Only transactions that begin during the handler are watched, which excludes that of `tx`. A read must never fail a call,
+Only transactions that begin during a handler are watched, which excludes that of `tx`. A read must never fail a call,
 so a write inside a SELECT, on a raw cursor, or in some procedures is missed. For the events, see
 https://docs.sqlalchemy.org/en/20/orm/session_events.html#transaction-events
 """
 
+import asyncio
 import re
+import threading
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -34,6 +36,11 @@ class Transaction:
         self.has_written = False
         self.is_committed = False
         self.is_ended = False
+        self.thread = threading.get_ident()
+
+    def is_of_this_thread(self) -> bool:
+        """Another thread, as of asyncio.to_thread, may by now use its session for another call."""
+        return self.thread == threading.get_ident()
 
     def after_execute(self, connection: Any, cursor: Any, statement: str, *_: object) -> None:
         sql = QUOTED_OR_COMMENT.sub(" ", statement)
@@ -47,12 +54,13 @@ class Transaction:
 
 
 _begun: ContextVar[WeakSet[Any] | None] = ContextVar("postrider_sessions", default=None)
+_thread = threading.local()  # its `reading` has the sessions in which its last call has left a transaction with reads
 
 
 @contextmanager
-def watching() -> Iterator[WeakSet[Any]]:
-    """Collect the sessions that begin a transaction."""
-    sessions: WeakSet[Any] = WeakSet()
+def watching(tx: object) -> Iterator[WeakSet[Any]]:
+    """Collect the sessions that begin a transaction, or can continue one of the thread's last call."""
+    sessions = WeakSet(session for session in _own(vars(_thread).pop("reading", ())) if session is not tx)
     token = _begun.set(sessions)
     try:
         yield sessions
@@ -63,6 +71,19 @@ def watching() -> Iterator[WeakSet[Any]]:
 def with_writes(sessions: Iterable[Any]) -> list[Transaction]:
     """Return the open transactions that have something to commit."""
     return [session.info[_KEY] for session in sessions if _KEY in session.info and _has_writes(session)]
+
+
+def leave(sessions: Iterable[Any]) -> list[Any]:
+    """End a call. Return the sessions that need a rollback, because a thread's scoped_session outlives the call."""
+    own = _own(sessions)
+    unfinished = [session for session in own if not session.is_active or _has_writes(session)]
+    if own and not asyncio._get_running_loop():  # whose calls overlap
+        _thread.reading = WeakSet(session for session in own if session not in unfinished)
+    return unfinished
+
+
+def _own(sessions: Iterable[Any]) -> list[Any]:
+    return [session for session in sessions if _KEY in session.info and session.info[_KEY].is_of_this_thread()]
 
 
 def _has_writes(session: Any) -> bool:

@@ -1,4 +1,4 @@
-"""Finds out whether a SQLAlchemy Session with several engines has written on one of its connections.
+"""Finds out whether a SQLAlchemy Session has written on one of its connections.
 
 PostgreSQL can be asked. SQLite cannot, and MySQL tells only users with the PROCESS privilege, so their
 statements are watched. See https://dev.mysql.com/doc/refman/8.4/en/information-schema-innodb-trx-table.html
@@ -48,15 +48,24 @@ def may_have_written(connection: Any) -> bool:
     """Whether the connection's transaction has written. True if that is unknown."""
     if connection.dialect.name == "postgresql":
         return bool(connection.exec_driver_sql("SELECT txid_current_if_assigned()").scalar())
+    return has_sent_write(connection)
+
+
+def has_sent_write(connection: Any) -> bool:
+    """Whether a statement since `watch` is not known to be a read. True if the connection is not watched."""
     return _has_written.get(connection, True)
 
 
 def _after_begin(session: Any, transaction: Any, connection: Any) -> None:
+    is_savepoint = transaction.parent is not None
+    if not is_savepoint and connection.dialect.name != "postgresql" and has_several_binds(session):
+        watch(connection)
+
+
+def watch(connection: Any) -> None:
+    """Call it when a transaction begins."""
     from sqlalchemy import event
 
-    is_savepoint = transaction.parent is not None
-    if is_savepoint or connection.dialect.name == "postgresql" or not has_several_binds(session):
-        return
     if connection not in _has_written:
         event.listen(connection, "after_cursor_execute", _after_execute)
     _has_written[connection] = False

@@ -10,6 +10,7 @@ from contextvars import ContextVar
 
 from . import _django_state, _django_statements, _outcome
 from ._attempt import Attempt, State
+from ._errors import PermanentError
 from ._handler import call, call_async
 
 _timeout: ContextVar[Future[None] | None] = ContextVar("postrider_timeout", default=None)
@@ -89,6 +90,9 @@ class SideEffect(Attempt):
         finally:
             with self.lock:
                 self.state = State.ENDING
+
+    def fail_for_lost_writes(self, text: str) -> None:
+        self.result = _outcome.of_function(PermanentError(text))  # a retry would repeat the side effect
 
     def fail(self, error: BaseException) -> None:
         self.error = _outcome.unwrap(error)

@@ -18,9 +18,9 @@ from ._message import Key, Message, Received, TimerKey
 from ._schema import Migration
 
 
-def _open(tx: Tx, *, autobegin: bool = False) -> Driver:
+def _open(tx: Tx, *, autobegin: bool = False, is_for_change: bool = False) -> Driver:
     driver = driver_of(tx, is_async=False)
-    driver.autobegin = autobegin
+    driver.autobegin, driver.is_for_change = autobegin, is_for_change
     if not driver.is_open():
         raise driver.refusal()
     return driver
@@ -80,7 +80,7 @@ def cancel(tx: Tx, /, topic: str, key: TimerKey, type: str = "", *, schema: str 
 
 def _write(tx: Tx, statement: _sql.Statement) -> Any:
     with _missing_tables.explained(statement.schema):
-        driver = _open(tx)
+        driver = _open(tx, is_for_change=True)
         if statement.large_payload and driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
             raise statement.large_payload
         return driver.run(statement)

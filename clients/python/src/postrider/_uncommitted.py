@@ -1,6 +1,6 @@
 """Warns when a SQLAlchemy Session drops messages without a commit or a rollback.
 
-Reading an expired attribute after a commit begins a new transaction, which `enqueue` cannot tell from an intended one.
+Nothing can refuse that: `enqueue` cannot know whether a commit will follow, and closing is a usual way to roll back.
 """
 
 import logging
@@ -10,12 +10,12 @@ from typing import Any, Literal, NamedTuple
 
 _KEY = "postrider_uncommitted"
 _WARNINGS = {
-    "enqueue": "a Session was closed with an uncommitted message for topic %r, which will NOT be sent: enqueue "
-    "before the commit that saves your data, or call session.rollback() to discard the message",
-    "schedule": "a Session was closed with an uncommitted timer for topic %r, which will NOT fire: schedule "
-    "before the commit that saves your data, or call session.rollback() to discard the timer",
+    "enqueue": "a Session was closed with an uncommitted message for topic %r, which will NOT be sent: "
+    "commit the session, or call session.rollback() to discard the message",
+    "schedule": "a Session was closed with an uncommitted timer for topic %r, which will NOT fire: "
+    "commit the session, or call session.rollback() to discard the timer",
     "cancel": "a Session was closed with an uncommitted cancellation for topic %r, so the timer will STILL fire: "
-    "cancel before the commit that saves your data, or call session.rollback() to keep the timer",
+    "commit the session, or call session.rollback() to keep the timer",
 }
 
 

@@ -146,6 +146,7 @@ class _ThreadWorker(Worker):
         self.thread_of[attempt] = threading.current_thread()
         with _django_state.thread_caches():
             (Surrounded(attempt) if self.config.middleware else attempt).run()
+            attempt.end_sessions()
             _django_state.release_connections()  # any earlier, it would silently roll back middleware's atomic()
         del self.thread_of[attempt]
         if attempt.state is State.ABANDONED:

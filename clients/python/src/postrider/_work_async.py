@@ -122,6 +122,8 @@ class _TaskWorker(Worker):
         async with _django_state.own_thread():  # it may wait for a query that hangs, so the call ends first
             await (Surrounded(attempt) if self.config.middleware else attempt).run_async()
             await attempt.ambient.tear_down()
+            attempt.end_sessions()
+            await attempt.ambient.tear_down()  # the rollbacks of async sessions
             if attempt.state is State.ABANDONED:
                 route.abandoned.discard(attempt)
             else:

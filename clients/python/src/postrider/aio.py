@@ -33,9 +33,9 @@ __all__ = [
 ]
 
 
-async def _open(tx: AsyncTx, *, autobegin: bool = False) -> Driver:
+async def _open(tx: AsyncTx, *, autobegin: bool = False, is_for_change: bool = False) -> Driver:
     driver = driver_of(tx, is_async=True)
-    driver.autobegin = autobegin
+    driver.autobegin, driver.is_for_change = autobegin, is_for_change
     if not await driver.is_open():
         raise driver.refusal()
     return driver
@@ -78,7 +78,7 @@ async def cancel(tx: AsyncTx, /, topic: str, key: TimerKey, type: str = "", *, s
 
 async def _write(tx: AsyncTx, statement: _sql.Statement) -> Any:
     with _missing_tables.explained(statement.schema):
-        driver = await _open(tx)
+        driver = await _open(tx, is_for_change=True)
         if statement.large_payload and await driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
             raise statement.large_payload
         return await driver.run(statement)

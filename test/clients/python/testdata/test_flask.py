@@ -1,6 +1,7 @@
 """Handlers that use an ambient SQLAlchemy session, such as Flask's. This module must not import Django's settings."""
 
 import asyncio
+import inspect
 import itertools
 import logging
 import os
@@ -8,6 +9,7 @@ import socket
 import subprocess
 import threading
 import unittest
+from collections.abc import Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
@@ -106,6 +108,35 @@ class Case(unittest.TestCase):
         self.assertEqual((self.rows(), self.handled()), ([], 0))
         self.assertIn(advice, "\n".join(self.lines))
 
+    def work_through_two_failures(self, kind: str, function: Callable[[bool], object], **options: object) -> None:
+        """The function learns whether its attempt will succeed. All attempts of a sync one have the same thread."""
+
+        def end(message: postrider.Received) -> None:
+            if message.attempt < 3:
+                raise ValueError("a planned failure")
+            stop.set()
+
+        def job(*arguments: postrider.Received) -> None:
+            function(arguments[-1].attempt == 3)
+            end(arguments[-1])
+
+        async def async_job(*arguments: postrider.Received) -> None:
+            await function(arguments[-1].attempt == 3)
+            end(arguments[-1])
+
+        is_async = inspect.iscoroutinefunction(function)
+        stop = asyncio.Event() if is_async else threading.Event()
+        declare = getattr(self.topic, kind)(self.name, retry_initial=0.001, concurrency=1)
+        self.send()
+        options |= {"database_url": URL, "stop": stop}
+        if is_async:
+            asyncio.run(asyncio.wait_for(postrider.aio.work(declare(async_job), **options), PATIENCE))
+            return
+        timer = threading.Timer(PATIENCE, stop.set)
+        timer.start()
+        self.addCleanup(timer.cancel)
+        postrider.work(declare(job), **options)
+
 
 class InFlask(Case):
     def setUp(self):
@@ -129,6 +160,23 @@ class InFlask(Case):
             self.doCleanups()
             self.setUp()
             yield value
+
+    def test_a_view_cannot_enqueue_after_its_commit(self) -> None:
+        db.session.add(row := self.row())
+        db.session.commit()
+        with self.assertRaisesRegex(postrider.NoTransactionError, "before the commit"):
+            self.topic.enqueue(db.session, row.id, {})
+
+    def test_a_function_that_a_failing_handler_calls_commits_once(self) -> None:
+        def save(succeeds: bool) -> None:
+            with db.session.begin_nested():
+                db.session.add(self.row())
+            with self.assertRaises(sqlalchemy.exc.InvalidRequestError), db.session.begin():
+                pass
+            self.assertRaisesRegex(RuntimeError, "must not commit", db.session.commit)
+
+        self.work_through_two_failures("handle", save, transaction=db.session)
+        self.assertEqual(self.rows(), [0])
 
     def test_a_rollback_does_not_undo_another_call(self):
         def job(message):
@@ -327,7 +375,7 @@ class InFlask(Case):
             answer = subprocess.run(retry, env=os.environ | {"POSTRIDER_DB": URL}, capture_output=True, text=True)
             self.assertIn("its handler has committed only a part of its work", answer.stdout + answer.stderr)
 
-    def test_the_applications_transaction_may_discard_another_session(self):
+    def test_the_applications_transaction_does_not_discard_another_session_silently(self):
         @contextmanager
         def discarding():
             with engine.begin() as connection:
@@ -335,8 +383,8 @@ class InFlask(Case):
             db.session.rollback()
 
         self.run_one(lambda message: db.session.add(self.row()), transaction=discarding)
-        self.assertEqual((self.handled(), len(self.lines)), (1, 1))
-        self.assertIn("may be lost", self.lines[0])
+        self.assertEqual(self.handled(), 1)
+        self.assertRegex("\n".join(self.lines), "Complete its work by hand.*uncommitted writes")
 
     def test_a_change_of_the_callers_object_is_not_lost_silently(self):
         def job(message):
@@ -550,28 +598,114 @@ class Isolation(Case):
 
 
 class WithoutFlask(Case):
-    def expect_one_warning(self):
-        self.assertEqual((self.rows(), self.handled(), len(self.lines)), ([], 2, 1))
-        self.assertIn("uncommitted writes", self.lines[0])
+    def test_a_forgotten_commit_fails_the_call(self) -> None:
+        session = orm.scoped_session(orm.sessionmaker(engine))
+        for kind in "handle", "handle_without_tx":
+            self.doCleanups()
+            self.setUp()
+            self.send(2)
+            handler = self.handler(kind, lambda message: session.add(self.row()))
+            self.work(handler, concurrency=1)
+            self.expect_failure("transaction=Session")
 
-    def test_a_forgotten_commit_only_warns(self):
+    def test_a_forgotten_async_commit_fails_the_call(self) -> None:
+        async def job(message: object) -> None:
+            session.add(self.row())
+            await session.flush()
+            sessions.append(session())
+
+        session, sessions = self.async_session(), []
+        self.send()
+        self.work_async(self.topic.handle_without_tx(self.name)(job))
+        self.expect_failure("transaction=Session")
+        self.assertFalse(sessions[0].in_transaction())
+
+    def test_middleware_may_commit_but_must(self) -> None:
+        @contextmanager
+        def ending(call: postrider.Call) -> Iterator[None]:
+            yield
+            if call.messages[0].key == "0":
+                session.commit()
+            session.remove()
+
         session = orm.scoped_session(orm.sessionmaker(engine))
         self.send(2)
-        self.work(self.handler("handle", lambda message: session.add(self.row())))
-        self.expect_one_warning()
+        handler = self.handler("handle_without_tx", lambda message: session.add(self.row(message.data["n"])))
+        self.work(handler, middleware=[ending])
+        self.assertEqual((self.rows(), self.handled()), ([0], 1))
 
-    def test_a_forgotten_async_commit_only_warns(self):
-        async def job(message):
-            session.add(self.row())
+    def test_a_session_of_another_thread_only_warns(self) -> None:
+        async def job(message: object) -> None:
+            await asyncio.to_thread(session.add, self.row())
 
-        session = self.async_session()
-        self.send(2)
+        session = orm.Session(engine)
+        self.send()
         self.work_async(self.topic.handle_without_tx(self.name)(job))
-        self.expect_one_warning()
+        self.assertEqual((self.handled(), len(self.lines)), (1, 1))
+        self.assertIn("another thread", self.lines[0])
+
+    def test_a_retry_does_not_commit_what_failed_attempts_have_added(self) -> None:
+        def save(succeeds: bool) -> None:
+            if attempts:
+                session.add(self.row())
+            attempts.append(session.scalar(text("SELECT 1")))  # the first one leaves only an open transaction
+            if succeeds:
+                session.commit()
+
+        session, attempts = orm.scoped_session(orm.sessionmaker(engine)), []
+        self.work_through_two_failures("handle_without_tx", save)
+        self.assertEqual(self.rows(), [0])
+
+    def test_a_function_that_a_failing_handler_calls_commits_once(self) -> None:
+        async def save_async(succeeds: bool) -> None:
+            async_session.add(self.row(1))
+            await async_session.flush()
+
+        session, async_session = orm.scoped_session(orm.sessionmaker(engine)), self.async_session()
+        self.work_through_two_failures(
+            "handle", lambda _: (session.add(self.row()), session.flush()), transaction=session
+        )
+        self.work_through_two_failures("handle", save_async, transaction=async_session)
+        self.assertEqual(self.rows(), [0, 1])
 
     def async_session(self):
         async_engine = create_async_engine(ASYNC_URL, poolclass=sqlalchemy.NullPool)
         return async_scoped_session(async_sessionmaker(async_engine), asyncio.current_task)
+
+    def test_a_handler_cannot_replace_the_session_of_its_transaction(self) -> None:
+        def save(tx: object, message: object) -> None:
+            session.remove()
+            session.add(self.row())
+            session.commit()
+
+        async def save_async(tx: object, message: object) -> None:
+            await async_session.remove()
+            async_session.add(self.row())
+            await async_session.commit()
+
+        def snooze(tx: object, message: object) -> None:
+            with session():
+                raise postrider.Snooze(3600)
+
+        session, async_session = orm.scoped_session(orm.sessionmaker(engine)), self.async_session()
+        self.send()
+        self.work(self.topic.handle(self.name + "snooze")(snooze), transaction=session)
+        self.assertEqual(self.lines, [])
+        self.work(self.topic.handle(self.name)(save), transaction=session)
+        self.expect_failure("must not end the session")
+        self.lines.clear()
+        self.work_async(self.topic.handle(self.name + "async")(save_async), transaction=async_session)
+        self.expect_failure("must not end the session")
+
+    def test_a_second_worker_cannot_give_a_name_to_another_function(self) -> None:
+        def first(message: object) -> None:
+            other = self.topic.handle_without_tx(self.name)(lambda message: None)
+            with self.assertRaisesRegex(ValueError, "give every handler its own name"):
+                self.work(other)
+
+        self.send()
+        self.work(self.topic.handle_without_tx(self.name, max_attempts=1)(first))
+        self.expect_success([])
 
     def test_a_scoped_session_can_be_the_transaction(self):
         async def job(tx, message):

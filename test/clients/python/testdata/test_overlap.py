@@ -40,7 +40,8 @@ class Overlap(unittest.TestCase):
 
     def test_a_name_is_shared_while_any_other_worker_has_it(self):
         config = SimpleNamespace(database_url="postgres://", schema="postrider")
+        handler = SimpleNamespace(name="billing", dispatch=SimpleNamespace(functions=[orders]))
         with mock.patch.object(_worker.log, "warning") as warning:
-            for is_start, running in self.steps(lambda: _worker._using_name(config, "billing")):
+            for is_start, running in self.steps(lambda: _worker._using_name(config, handler)):
                 self.assertEqual(warning.called, is_start and running > 1)
                 warning.reset_mock()

@@ -23,8 +23,7 @@ class Sessions(unittest.TestCase):
 
     def test_closing_with_an_uncommitted_message_warns(self):
         with self.assertLogs("postrider") as logs, self.open().tx as session:
-            with session.begin():
-                session.add(order := Effect(id=str(uuid4())))
+            session.add(order := Effect(id=str(uuid4())))
             postrider.enqueue(session, postrider.Message("never", order.id))
         self.assertRegex(logs.output[0], "'never', which will NOT be sent")
 
