@@ -55,7 +55,8 @@ const NoTimeout = inbox.NoTimeout
 // HandlerOptions are the optional settings of a Handler. relay.Route describes most of them in detail.
 // A duration that is set must be at least a millisecond.
 type HandlerOptions struct {
-	// MaxAttempts is the number of attempts after which a message fails. The default is 10.
+	// MaxAttempts is the number of attempts after which a message fails. The default is 10. If no
+	// retry option is set, a message whose failure would block its key gets 25, in about 13 hours.
 	MaxAttempts int
 	// RetryInitial is the wait after the first attempt. The default is 1 s.
 	RetryInitial time.Duration

@@ -35,7 +35,7 @@ type Options struct {
 	Lease time.Duration
 	// Drain is the maximum time that a graceful shutdown allows for running handlers to finish and
 	// for their results to be recorded; see relay.Config.Drain. By default, a handler's context is
-	// cancelled half a lease after the shutdown begins.
+	// cancelled 23 s after the shutdown begins, and the shutdown ends within 28 s.
 	Drain time.Duration
 	// MaxPollInterval is the longest pause between two polls for new messages, at most 1 s. The pause
 	// reaches it only after a silence; see relay.Config.MaxPollInterval. The default is 250 ms, and 1 s

@@ -125,6 +125,9 @@ type Route struct {
 	Retry     Retry
 	// MaxAttemptsSet means that the operator has set retry.max_attempts. Attempts then count at once after HTTP 401 or 403.
 	MaxAttemptsSet bool
+	// RetrySet means that the operator has set any retry setting. Otherwise a message whose failure would block its key
+	// gets more attempts than Retry says; see relay.RetryPolicy.
+	RetrySet bool
 	// TenantHeader names the header that identifies a message's tenant. Tenants take turns. It may
 	// be empty.
 	TenantHeader string

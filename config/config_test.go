@@ -120,7 +120,7 @@ func TestEverySettingOfTheFile(t *testing.T) {
 		Log:       Log{Format: "json", Level: "debug"},
 		Routes: []Route{{
 			Name: "orders", Topics: []string{"orders", "billing.*"}, To: Destination{"sqs", "orders"},
-			Start: "beginning", Order: "key", Encoding: "raw", OnFailure: "release", Retry: retry, MaxAttemptsSet: true, InboxRetention: relay.Keep,
+			Start: "beginning", Order: "key", Encoding: "raw", OnFailure: "release", Retry: retry, MaxAttemptsSet: true, RetrySet: true, InboxRetention: relay.Keep,
 			Concurrency: 8, PublishTimeout: 7500 * time.Millisecond, At: "postrider.yaml:25:5",
 		}, {
 			Name: "audit", Topics: []string{"**"}, To: Destination{"sqs", "audit-{topic}.fifo"},

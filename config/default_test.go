@@ -63,7 +63,7 @@ func TestAdviceNamesTheDefault(t *testing.T) {
 				}
 				got.HTTPSet, got.RetentionSet, got.ParkedPendingSet, got.MaxPollIntervalSet, got.Warnings = false, false, false, false, nil
 				for i := range got.Routes {
-					got.Routes[i].MaxAttemptsSet = false
+					got.Routes[i].MaxAttemptsSet, got.Routes[i].RetrySet = false, want.Routes[i].RetrySet
 				}
 				if diff := cmp.Diff(want, got, cmp.Exporter(func(reflect.Type) bool { return true })); diff != "" {
 					t.Errorf("%s is not the default in %q (-default +advised):\n%s", p, at.form, diff)

@@ -125,6 +125,9 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		if !r.MaxAttemptsSet {
 			delete(route["retry"].(map[string]any), "max_attempts")
 		}
+		if !r.RetrySet {
+			delete(route, "retry")
+		}
 		if r.PublishTimeout == 0 {
 			delete(route, "publish_timeout")
 		}
@@ -279,7 +282,7 @@ func TestRoundTrip(t *testing.T) {
 				InboxRetention: max(duration("inbox retention", 0, maxRetention), 1),
 				Concurrency:    rapid.IntRange(1, 1024).Draw(t, "concurrency"),
 				PublishTimeout: duration("timeout", 10*time.Millisecond, longestTimeout(c.Lease)),
-				MaxAttemptsSet: true, TenantHeader: pick("tenant header", "", "tenant"),
+				MaxAttemptsSet: true, RetrySet: true, TenantHeader: pick("tenant header", "", "tenant"),
 				Retry: Retry{
 					MaxAttempts: rapid.IntRange(1, 1_000_000).Draw(t, "attempts"), Initial: first,
 					Factor: rapid.Float64Range(1, 100).Draw(t, "factor"), Max: duration("max", first, 7*24*time.Hour), Jitter: rapid.Float64Range(0, 1).Draw(t, "jitter"),

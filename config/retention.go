@@ -54,6 +54,9 @@ func (l *loader) checkHorizon(v value, rt *Route) {
 	}
 	r := rt.Retry
 	longest := float64(r.MaxAttempts-1) * (float64(r.Max)*(1+r.Jitter) + float64(rt.PublishTimeout))
+	if !rt.RetrySet && rt.Order == string(relay.OrderKey) && rt.OnFailure == string(relay.Hold) {
+		longest = float64(defaults.BlockingRetrySpan + (defaults.BlockingMaxAttempts-1)*rt.PublishTimeout)
+	}
 	if longest >= float64(rt.InboxRetention) {
 		l.odd.add(v.at, v.setting, "retries of a message may take longer, up to "+short(time.Duration(min(longest, float64(maxRetention))).Round(time.Second))+
 			", so consumers may handle a message twice", "make the consumers remember messages for longer, or lower max_attempts or max of retry")

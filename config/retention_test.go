@@ -10,10 +10,12 @@ import (
 // A relay that may repeat a message after consumers have forgotten it says so.
 func TestRetriesBeyondWhatConsumersRemember(t *testing.T) {
 	for settings, want := range map[string]string{
-		"inbox_retention: 168h": "",
-		"inbox_retention: keep": "",
-		"inbox_retention: 0s":   "", // they never remembered it
-		"inbox_retention: 30m":  "postrider.yaml:5:20: routes[1].inbox_retention: retries of a message may take longer, up to 55m8s, so",
+		"inbox_retention: 168h":                       "",
+		"inbox_retention: keep":                       "",
+		"inbox_retention: 0s":                         "", // they never remembered it
+		"inbox_retention: 30m":                        "postrider.yaml:5:20: routes[1].inbox_retention: retries of a message may take longer, up to 16h3m, so",
+		"inbox_retention: 24h":                        "",
+		"inbox_retention: 30m\n  on_failure: release": "up to 55m8s, so",
 		"inbox_retention: 168h\n  retry: {max_attempts: 1000000, max: 168h}": "up to 876000h, so",
 		"inbox_retention: 30m\n  retry: {max_attempts: 1}":                   "",
 	} {

@@ -157,6 +157,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 	if _, ok := seen["to"]; !ok {
 		l.problems.add(at, setting, "has no destination", "write \"to: \" and a destination: "+destinationForms)
 	}
+	rt.RetrySet = slices.ContainsFunc(retry, func(f field) bool { _, ok := seen[f.key]; return ok })
 	rt.Retry.Max = max(rt.Retry.Max, rt.Retry.Initial)
 	if v, ok := seen["max"]; ok {
 		if rt.Retry.Max = l.duration(v, rt.Retry.Max, time.Millisecond, 7*24*time.Hour); rt.Retry.Max < rt.Retry.Initial {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/admin/adminview"
+	"github.com/postrider/postrider/internal/defaults"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
@@ -213,6 +214,10 @@ func (r *route) Policy() string {
 		text := "A message fails after " + plural("attempt", t.MaxAttempts) + "."
 		if t.MaxAttempts > 1 {
 			text += " The backoff starts at " + seconds(t.FirstWait) + ", and is at most " + seconds(t.LongestWait) + "."
+		}
+		if t.RetriesLong {
+			text += " If its failure would block its key, it gets " + plural("attempt", defaults.BlockingMaxAttempts) +
+				", with waits of up to " + seconds(defaults.BlockingRetryMax.Seconds()) + "."
 		}
 		if !slices.Contains(all, text) {
 			all = append(all, text)

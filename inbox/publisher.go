@@ -41,8 +41,8 @@ type Reserver interface {
 // outbox.Snooze.
 //
 // effect has a timeout of 10 minutes, unless Timeout, another middleware or Route.PublishTimeout sets a
-// deadline. Its context also ends if the relay loses its lease, and half a lease after a shutdown or a
-// pause begins. relay.Config.Drain extends that.
+// deadline. Its context also ends if the relay loses its lease, 23 s after a shutdown begins, and half a
+// lease after a pause begins. relay.Config.Drain changes that.
 // Timeout always uses an attempt, whereas Route.PublishTimeout uses one only while other messages succeed.
 //
 // If effect has not returned a second after its context ended, it is abandoned: its transaction is

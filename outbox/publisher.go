@@ -46,8 +46,8 @@ type CallLimiter interface {
 	// CallLimits returns the maximum number of concurrent calls per destination, at least 1.
 	// concurrency is the route's setting. timeout is the time after which the Publisher itself
 	// gives up on a message, or 0 if it never does. A relay that stops or is paused waits for a running
-	// call that long, and at least for half of the lease. Then it cancels the call. A call continues
-	// when its shard is handed over to another relay.
+	// call that long, and at least for half of the lease. With a timeout of 0, a stop waits at least 23 s.
+	// Then it cancels the call. A call continues when its shard is handed over to another relay.
 	//
 	// CallLimits does not use the network, and always returns the same values.
 	CallLimits(concurrency int) (calls int, timeout time.Duration)

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/timers"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -104,8 +105,21 @@ func readersOf(routes []relay.Route) (readers []reader, err error) {
 
 // attemptOf returns what a relay would tell a handler.
 func attemptOf(route relay.Route, m outbox.Message, number int) contract.Attempt {
-	most := cmp.Or(route.Retry.MaxAttempts, defaults.MaxAttempts)
+	most := cmp.Or(retryPolicyOf(route, m).MaxAttempts, defaults.MaxAttempts)
 	return contract.Attempt{Number: number, Last: number >= most, EnqueuedAt: m.CreatedAt}
+}
+
+// retryPolicyOf returns the route's policy, or the longer default for a message whose failure would block its key.
+func retryPolicyOf(route relay.Route, m outbox.Message) relay.RetryPolicy {
+	blocks := m.Key != "" && route.Order != relay.OrderNone && route.OnFailure != relay.Release && !schedules.IsRun(&m)
+	if handler, ok := wrap.As[contract.HandlerPublisher](route.Publisher); ok {
+		givesUp := handler.Inbox().GivesUp
+		blocks = blocks && (givesUp == nil || !givesUp(contract.EventOf(&m)))
+	}
+	if blocks && route.Retry == (relay.RetryPolicy{}) {
+		return relay.RetryPolicy{MaxAttempts: defaults.BlockingMaxAttempts, Max: defaults.BlockingRetryMax}
+	}
+	return route.Retry
 }
 
 // publish makes one call. The messages of a batch all have the same result.

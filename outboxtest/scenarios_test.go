@@ -75,9 +75,22 @@ var scenarios = []scenario{
 		steps:    []step{enqueue("a1"), enqueue("a2"), {Advance: 1}},
 	},
 	{
-		name:     "the default delays and attempts",
+		name:     "the default delays and attempts with release",
+		options:  options{OnFailure: "release"},
 		outcomes: errorsOf("a1", 11),
 		steps:    afterDelays(1, 2, 4, 8, 16, 32, 64, 128, 256, 512),
+	},
+	{
+		name:     "the default attempts before a give-up function",
+		options:  options{GiveUp: true},
+		outcomes: errorsOf("a1", 10),
+		steps:    afterDelays(1, 2, 4, 8, 16, 32, 64, 128, 256),
+	},
+	{
+		name:     "the default delays and attempts if a failure would block the key",
+		outcomes: errorsOf("a1", 26),
+		steps: slices.Concat(afterDelays(1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 3600),
+			slices.Repeat([]step{{Advance: 60 * minute}}, 12)),
 	},
 	{
 		name:     "the default longest delay",

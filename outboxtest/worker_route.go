@@ -220,7 +220,7 @@ func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
 	isLast := p.failure != nil || attemptOf(r.Route, p.Message, p.attempts).Last
 	switch {
 	case class == outbox.ClassRetryable && !isLast:
-		p.state, p.due = retrying, r.worker.elapsed+backoff(r.Retry, p.attempts)
+		p.state, p.due = retrying, r.worker.elapsed+backoff(retryPolicyOf(r.Route, p.Message), p.attempts)
 		return
 	case r.mayGiveUp(p) && !contract.IsIncomplete(err):
 		p.state, p.failure = retrying, contract.NewFailure(clean.ErrorText(own))

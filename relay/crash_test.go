@@ -1,6 +1,7 @@
 package relay_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -26,7 +27,13 @@ func TestPoisonThatEndsTheProcess(t *testing.T) {
 	}
 }
 
-func poison(t *testing.T, what relay.OnFailure, attempts int) {
+// The long retry that spares a key an outage does not prolong a crash loop.
+func TestPoisonGetsTenAttemptsWithoutOptions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { poison(t, relay.Hold, 0) })
+}
+
+func poison(t *testing.T, what relay.OnFailure, option int) {
+	attempts := cmp.Or(option, 10)
 	inner, broker := memstore.New(memstore.Options{Shards: 2}), membroker.New()
 	numbers(t, inner, 300, "a", "b", "c", "")
 	for i := 901; i < 931; i++ { // in front of it
@@ -40,7 +47,7 @@ func poison(t *testing.T, what relay.OnFailure, attempts int) {
 		if born > 30 {
 			t.Fatal("the process dies again and again")
 		}
-		died := liveOnce(t, inner, broker, what, attempts, born, func(m outbox.Message) bool {
+		died := liveOnce(t, inner, broker, what, option, born, func(m outbox.Message) bool {
 			if string(m.Payload) == "1000" {
 				tries++
 				return true

@@ -16,7 +16,7 @@ func TestDeniedKeyWaits(t *testing.T) {
 	for _, c := range []struct {
 		attempts int
 		stopped  time.Duration
-		fails    bool
+		counts   bool
 	}{{0, time.Hour, false}, {0, 24 * time.Hour, true}, {defaults.MaxAttempts, time.Hour, true}} {
 		withNeighbour(t, fmt.Sprint(c), func(n *neighbourhood) {
 			n.route.Retry.MaxAttempts = c.attempts
@@ -30,16 +30,16 @@ func TestDeniedKeyWaits(t *testing.T) {
 					n.burst(1, isQuiet)
 					time.Sleep(time.Second)
 				}
-				if troubles := n.report().Troubles; seconds > 10 && !c.fails && (len(troubles) != 1 || !troubles[0].Alarm || n.stats().Alarm) {
+				if troubles := n.report().Troubles; seconds > 10 && !c.counts && (len(troubles) != 1 || !troubles[0].Alarm || n.stats().Alarm) {
 					n.Errorf("only the report should have an alarm: %+v", troubles)
 				}
 				_ = n.stop()
 				time.Sleep(c.stopped)
 			}
-			if s := n.stats(); (s.Failed > 0) != c.fails || (s.Retried > 0) != c.fails {
+			if s := n.stats(); (s.Failed > 0) != (c.attempts > 0) || (s.Retried > 0) != c.counts {
 				n.Fatalf("%+v", s)
 			}
-			if c.fails {
+			if c.counts {
 				return
 			}
 			if p := n.store.Parked("orders")[0]; p.State != outbox.StatePending || p.Error != "403" {

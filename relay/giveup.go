@@ -26,11 +26,15 @@ func (r *route) givesUp(m *outbox.Message) bool {
 }
 
 // maxAttempts returns the attempts of a message, including that of its give-up function.
-func (r *route) maxAttempts(d *storage.Delivery) int {
-	if d.GiveUp != nil || r.givesUp(&d.Message) {
+func (w *worker) maxAttempts(d *storage.Delivery) int {
+	r := w.r
+	switch {
+	case d.GiveUp != nil || r.givesUp(&d.Message):
 		return r.Retry.MaxAttempts + 1
+	case d.Again && w.trials != nil && w.trials.crashes >= r.Retry.MaxAttempts:
+		return r.Retry.MaxAttempts // a long retry is for outages. More crashes would only keep the process down
 	}
-	return r.Retry.MaxAttempts
+	return r.retryPolicyOf(d).MaxAttempts
 }
 
 // takeFailure returns why a message that has come in is to be given up, or nil. It makes an expired one pending, so that

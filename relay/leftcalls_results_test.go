@@ -270,11 +270,14 @@ func TestMessageThatCrashesItsLeftCallsFails(t *testing.T) {
 		w := d.startWorker()
 		for range 6 {
 			time.Sleep(20 * time.Second)
-			next := d.startWorker()
+			for _, paused := range []bool{true, false} { // the resume leaves the call behind
+				d.store.SetPaused("orders", paused)
+				time.Sleep(3 * time.Second)
+			}
 			w.signal()
-			time.Sleep(5 * time.Second)
+			time.Sleep(time.Second)
 			w.kill()
-			w = next
+			w = d.startWorker()
 		}
 		if calls, parked := len(d.callsWith(id)), parkedAs(d.store); calls != 4 || parked != "1 failed" {
 			d.Errorf("%d calls, and parked %q; want two crashes, two trials and a failure", calls, parked)

@@ -90,9 +90,10 @@ func TestLogFollowsAPoisonMessage(t *testing.T) {
 		enqueue(t, store, message("bad", 0))
 		time.Sleep(30 * time.Second)
 		log.want(t, []string{"level=INFO", "retried automatically", "422 Unprocessable", "id="})
-		time.Sleep(2 * time.Hour)
+		time.Sleep(16 * time.Hour)
 		_ = stop()
-		if warnings := log.with("level=WARN"); len(warnings) != 1 || !strings.Contains(warnings[0], "postrider list --route orders --state failed") {
+		warnings, reminders := log.with("level=WARN"), log.with("keep failing their attempts")
+		if len(reminders) != 15 || len(warnings) != 16 || !strings.Contains(warnings[15], "postrider list --route orders --state failed") {
 			t.Errorf("the warnings: %q", warnings)
 		}
 	})

@@ -14,13 +14,39 @@ import (
 //	a fifth of the rest later Relay.stopsWaiting    nobody waits for calls any more. A handler's messages are parked (cutoff.go)
 //	after Config.Drain        Relay.recording       requests to the store are cancelled
 //
-// With the default lease and a handler, Config.Drain is 12.5 s. These steps then come at 0, 7.5, 8.5 and 12.5 s.
+// With the default lease and a handler, the drain is 28 s. These steps then come at 0, 23, 24 and 28 s.
+
+const (
+	// handlersDrain is the default drain of a relay whose calls can take any time. The process then exits within the 30 s
+	// that Kubernetes, ECS and Heroku wait.
+	handlersDrain = 28 * time.Second
+	// expectKillAfter is when such a stop prepares for a kill, because Docker waits only 10 s. It releases the shards and
+	// leaves its calls behind, so that a kill is no crash of the shards' holder, and delays only the keys of those calls.
+	expectKillAfter = 7500 * time.Millisecond
+)
 
 // idsPerLine keeps a line of the log short enough for log collectors.
 const idsPerLine = 100
 
 // stopping reports whether a stop has begun.
 func (r *Relay) stopping() bool { return r.run.Err() != nil }
+
+// drainOfRun returns the drain of Run. A single run has its own deadline, and keeps Config.Drain.
+func (r *Relay) drainOfRun() time.Duration {
+	hasNoTimeout := func(route Route) bool {
+		return callRulesOf(&route, resolvePublisher(route.Publisher).limiter, r.config.Lease).noTimeout
+	}
+	if r.explicit.drain == 0 && slices.ContainsFunc(r.config.Routes, hasNoTimeout) {
+		return max(r.config.Drain, handlersDrain)
+	}
+	return r.config.Drain
+}
+
+// expectsKill reports whether a stop has lasted for so long that a supervisor may end it, and the user has not said how
+// long that waits.
+func (r *Relay) expectsKill() bool {
+	return r.stopping() && r.drain > r.config.Drain && time.Since(r.stoppedAt()) >= expectKillAfter
+}
 
 // cutOffAt returns when a stop that has begun cancels the running calls.
 func (r *Relay) cutOffAt() time.Time { return r.stoppedAt().Add(r.drain - recordingTime(r.drain)) }

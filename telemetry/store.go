@@ -69,7 +69,7 @@ var (
 	pendingMessages = metrics.Describe("pending_messages", "Estimated number of pending messages: the backlog without retrying, blocked and scheduled messages.", "route")
 	backlogMessages = metrics.Describe("backlog_messages", "Backlog: estimated number of unsent messages that are pending, retrying, blocked, or scheduled and due. The count per shard is capped.", "route")
 	parkedMessages  = metrics.Describe("parked_messages", "Unsent messages by state: retrying, blocked, scheduled, failed, expired or discarded. The count per shard is capped.", "route", "state")
-	heldMessages    = metrics.Describe("held_messages", "Messages that wait behind a failed message of their key until an operator acts. The count per shard is capped.", "route")
+	heldMessages    = metrics.Describe("held_messages", "Messages that wait behind a message of their key that has failed, or is still retrying after 10 attempts with a wait of over 6 minutes. The count per shard is capped.", "route")
 	oldestParked    = metrics.Describe("oldest_parked_age_seconds", "Time since the oldest message in the state was enqueued; absent if there is none.", "route", "state")
 	routePaused     = metrics.Describe("route_paused", "1 if an operator paused the route.", "route")
 	routeOrphaned   = metrics.Describe("route_orphaned", "1 if no relay serves the route and it is not paused.", "route")
@@ -170,7 +170,7 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 		gauge(pendingMessages, float64(r.Pending), r.Name)
 		if status.Knows(admin.FigureParked) {
 			gauge(backlogMessages, float64(r.Backlog), r.Name)
-			gauge(heldMessages, float64(r.Held.Messages), r.Name)
+			gauge(heldMessages, float64(r.Held.Messages+r.HeldByRetries.Messages), r.Name)
 		}
 		gauge(routePaused, metrics.Truth(r.Paused), r.Name)
 		gauge(routeOrphaned, metrics.Truth(r.Orphaned && !r.Paused), r.Name)

@@ -136,7 +136,7 @@ routes:
 retry:
   - key: retry.max_attempts
     default: '`10`'
-    description: Attempts, including the first, before a message fails.
+    description: Attempts, including the first, before a message fails. If no `retry` setting is given, a message whose failure would block its key gets 25, with delays of up to an hour.
   - key: retry.initial
     default: '`1s`'
     description: Delay after the first attempt.

@@ -22,7 +22,7 @@ var takes = map[Action]struct{ all, usual []outbox.State }{
 		[]outbox.State{outbox.StateFailed, outbox.StateRetrying, outbox.StateExpired, outbox.StateDiscarded, outbox.StatePending},
 		[]outbox.State{outbox.StateFailed},
 	},
-	Release: {[]outbox.State{outbox.StateFailed}, []outbox.State{outbox.StateFailed}},
+	Release: {[]outbox.State{outbox.StateFailed, outbox.StateRetrying}, []outbox.State{outbox.StateFailed}},
 	Discard: {
 		[]outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, NoRoute},
 		[]outbox.State{outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed},

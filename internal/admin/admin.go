@@ -327,8 +327,8 @@ type Standing struct {
 	// Queued means that an operator has retried the message at ChangedAt, and no relay has attempted it
 	// since. Error and Class are then from before the retry. Stores leave it false, and Admin sets it.
 	Queued bool `json:"queued,omitempty"`
-	// Holds means that the message has failed, and later messages of its key wait for an
-	// operator.
+	// Holds means that later messages of its key wait for the message, which has failed or is in a
+	// long retry (see waits.IsLongRetry). An operator can release the key.
 	Holds bool `json:"holds_key,omitempty"`
 	// Replay is a number above 0 while the message is being replayed. No other replay of the
 	// message has the same number.

@@ -87,6 +87,16 @@ func (r routeCheck) retriedAfterError(c StateCount) Finding {
 		snoozed = phrase.Number(c.Snoozed) + phrase.Choose(c.Snoozed, " more is", " more are") + " snoozed."
 	}
 	f.describe(r.oldestWaits(c), phrase.Figure(snoozed), r.blocked(), phrase.Fact("A message that uses up its attempts is kept as failed."))
+	if held := r.HeldByRetries; held.Keys > 0 {
+		f.Bad = true
+		f.Title += held.titleEnd(r.rejected())
+		f.advise(
+			r.command("keys", "", "shows the blocked keys, and how to free a single one"),
+			r.command("list", "--state retrying", "shows the messages, their errors and their next attempts"),
+			r.command("retry", "--state retrying", "after you have fixed the cause: makes the next attempts now, which keeps the order"),
+			r.command("release", "--state retrying", "instead, if the later messages cannot wait: those that block them fail, and are overtaken"))
+		return f
+	}
 	f.advise(phrase.Say("If the error persists, fix its cause. The next attempt is automatic."),
 		r.command("list", "--state retrying", "shows the messages and their errors"))
 	return f

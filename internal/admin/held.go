@@ -8,10 +8,10 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Held counts what a route's failed messages block until an operator acts. StatusOptions.CountUpTo limits
+// Held counts what a route's failed messages block, or those in a long retry. StatusOptions.CountUpTo limits
 // both counts on each shard.
 type Held struct {
-	// Keys is the number of keys that a failed message blocks, even if no message waits for it yet.
+	// Keys is the number of keys that such a message blocks, even if no message waits for it yet.
 	Keys int64 `json:"keys"`
 	// Messages is the number of blocked messages of these keys.
 	Messages int64 `json:"messages"`
@@ -26,13 +26,21 @@ func (h *Held) Add(keys, messages int64, upTo int) {
 	h.AtLeast = h.AtLeast || max(keys, messages) >= int64(upTo)
 }
 
-// titleEnd continues a title about the given number of failed messages. It is empty if they block no key.
-func (h Held) titleEnd(failed int64) string {
+// HeldBy returns the count for the messages of a state, which is failed or retrying.
+func (r *RouteStatus) HeldBy(state outbox.State) *Held {
+	if state == outbox.StateRetrying {
+		return &r.HeldByRetries
+	}
+	return &r.Held
+}
+
+// titleEnd continues a title about the given number of messages. It is empty if they block no key.
+func (h Held) titleEnd(all int64) string {
 	switch {
 	case h.Keys == 0:
 		return ""
-	case h.Keys >= failed:
-		return phrase.Choose(failed, ", and blocks its key", ", and block their keys")
+	case h.Keys >= all:
+		return phrase.Choose(all, ", and blocks its key", ", and block their keys")
 	}
 	return ", and " + phrase.Number(h.Keys) + phrase.Choose(h.Keys, " of them blocks its key", " of them block their keys")
 }

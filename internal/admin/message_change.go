@@ -193,6 +193,8 @@ func (a Action) refuses(item *Item, now time.Time) string {
 		return "it is pending, so a relay will send it without a retry"
 	case a == Retry && endedUnrouted(item):
 		return "it was never routed: add its topic to a route and replay it"
+	case a == Release && !item.Holds && item.State == outbox.StateRetrying && item.Key != "":
+		return "it is still retried with short waits: wait, or discard it to free its key"
 	case a == Release && !item.Holds:
 		return "it does not block its key"
 	}

@@ -214,6 +214,9 @@ type RouteStatus struct {
 	Parked []StateCount `json:"parked"`
 	// Held counts the keys that failed messages block, and the messages that wait for them.
 	Held Held `json:"held,omitzero"`
+	// HeldByRetries counts the keys that messages in a long retry block, and the messages that wait for them. See
+	// waits.IsLongRetry.
+	HeldByRetries Held `json:"held_by_retries,omitzero"`
 	// Dropped breaks down the messages that failed because their topic was removed from the route. It is
 	// nil if there are none.
 	Dropped *Dropped `json:"dropped,omitempty"`

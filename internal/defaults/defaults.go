@@ -18,5 +18,14 @@ const (
 	RetentionSent    = 24 * time.Hour
 )
 
+// These replace MaxAttempts and RetryMax for a message whose failure would block its key, if no retry option is set.
+// The waits add up to about 13 hours. With jitter and timeouts they stay under a day, for which services keep
+// idempotency keys.
+const (
+	BlockingMaxAttempts = 25
+	BlockingRetryMax    = time.Hour
+	BlockingRetrySpan   = 16 * time.Hour // the sum of the waits, with the most jitter
+)
+
 // MaxRoutes is the maximum number of routes that one relay serves. It has to renew the leases on all their shards.
 const MaxRoutes = 2000

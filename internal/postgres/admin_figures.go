@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/backlog"
 	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/statecount"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -133,14 +134,19 @@ const (
 			FROM (SELECT changed_at FROM ` + parkedOfStateSQL + ` ORDER BY p.state DESC, p.seq DESC LIMIT $1) AS sample) AS n
 		WHERE n.last IS NOT NULL`
 
-	// heldKeysSQL counts the keys that the last $1 failed messages of each shard block, and up to $1 messages behind
-	// them. ORDER BY makes the planner look each key up in the index parked_blocked.
-	heldKeysSQL = `SELECT c.route, cardinality(held.keys), (SELECT count(*) FROM (SELECT FROM unnest(held.keys) AS k (key) CROSS JOIN LATERAL (
+	// holdsSQL is admin.Standing.Holds of the row p.
+	holdsSQL = `(p.closes AND (p.state = 'failed' AND p.due_at IS NULL OR p.state = 'retrying' AND p.attempts >= ` + waits.LongRetryAttemptsSQL + `
+		AND p.due_at > p.changed_at + interval '` + waits.LongRetrySecondsSQL + ` seconds'))`
+
+	// heldKeysSQL counts the keys that the last $1 failed messages of each shard block, or the first $1 retrying ones, and
+	// up to $1 messages behind them. ORDER BY makes the planner look each key up in the index parked_blocked.
+	heldKeysSQL = `SELECT c.route, s.state, cardinality(held.keys), (SELECT count(*) FROM (SELECT FROM unnest(held.keys) AS k (key) CROSS JOIN LATERAL (
 				SELECT FROM {s}.parked WHERE route = c.route AND shard = c.shard AND key = k.key AND state = 'blocked' ORDER BY arrival LIMIT $1) AS behind
 			LIMIT $1) AS rows)
-		FROM {s}.cursor AS c CROSS JOIN unnest(ARRAY['failed']) AS s (state)
-		CROSS JOIN LATERAL (SELECT array_agg(DISTINCT key) FILTER (WHERE closes AND due_at IS NULL) AS keys
-			FROM (SELECT key, closes, due_at FROM ` + parkedOfStateSQL + ` ORDER BY p.state DESC, p.seq DESC LIMIT $1) AS failed) AS held
+		FROM {s}.cursor AS c CROSS JOIN unnest(ARRAY['failed', 'retrying']) AS s (state)
+		CROSS JOIN LATERAL (SELECT array_agg(DISTINCT key) FILTER (WHERE holds) AS keys FROM (
+			(SELECT key, ` + holdsSQL + ` AS holds FROM ` + parkedOfStateSQL + ` AND s.state = 'failed' ORDER BY p.state DESC, p.seq DESC LIMIT $1) UNION ALL
+			(SELECT key, ` + holdsSQL + ` FROM ` + parkedOfStateSQL + ` AND s.state = 'retrying' ORDER BY p.state, p.seq LIMIT $1)) AS heads) AS held
 		WHERE held.keys IS NOT NULL`
 
 	// scheduledDueSQL counts the scheduled messages among the first $1 due ones of each shard that has any.
@@ -192,11 +198,12 @@ func (r *statusReader) expired(row pgx.CollectableRow) error {
 func (r *statusReader) held(upTo int) func(pgx.CollectableRow) error {
 	return func(row pgx.CollectableRow) error {
 		var name string
+		var state outbox.State
 		var keys, messages int64
-		if err := row.Scan(&name, &keys, &messages); err != nil {
+		if err := row.Scan(&name, &state, &keys, &messages); err != nil {
 			return err
 		}
-		r.route(name).Held.Add(keys, messages, upTo)
+		r.route(name).HeldBy(state).Add(keys, messages, upTo)
 		return nil
 	}
 }

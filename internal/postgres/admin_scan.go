@@ -32,7 +32,7 @@ const (
 			FROM found WHERE ` + scanFilterSQL + ` ORDER BY seq LIMIT $6) AS f ON true ORDER BY f.seq`
 
 	parkedColumnsSQL = `p.seq, p.id, p.topic, p.key, p.type, p.created_at, p.not_before, p.expires, p.state, p.attempts, p.error,
-			CASE WHEN p.state IN ('failed', 'expired', 'discarded') THEN NULL WHEN p.due_at <= ` + byOperatorSQL + ` THEN p.changed_at WHEN isfinite(p.due_at) THEN p.due_at END AS due_at, p.changed_at, p.state = 'failed' AND p.closes AND p.due_at IS NULL AS holds, p.replay, p.error_class,
+			CASE WHEN p.state IN ('failed', 'expired', 'discarded') THEN NULL WHEN p.due_at <= ` + byOperatorSQL + ` THEN p.changed_at WHEN isfinite(p.due_at) THEN p.due_at END AS due_at, p.changed_at, ` + holdsSQL + ` AS holds, p.replay, p.error_class,
 			p.reason, p.waits_for`
 
 	// scanParkedSQL reads only parked messages. It takes one state after the other, each in

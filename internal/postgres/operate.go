@@ -42,8 +42,9 @@ const (
 		WHERE ` + numberedSQL + ` AND state <> 'blocked' AND NOT ` + inCallSQL + ` AND NOT ` + followsCallSQL + `
 		RETURNING seq, key`
 
-	releaseSQL = `UPDATE {s}.parked SET due_at = '-infinity', changed_at = clock_timestamp()
-		WHERE ` + numberedSQL + ` AND state = 'failed' AND closes AND due_at IS NULL
+	// releaseSQL also fails a message in a long retry, unless it is due: its attempt may be running.
+	releaseSQL = `UPDATE {s}.parked AS p SET state = 'failed', due_at = '-infinity', changed_at = clock_timestamp()
+		WHERE ` + numberedSQL + ` AND ` + holdsSQL + ` AND (state = 'failed' OR due_at > clock_timestamp())
 		RETURNING seq, key`
 
 	// discardSQL also stores the headers and the payload of a blocked message, which its row lacked

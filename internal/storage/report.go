@@ -103,6 +103,8 @@ type Traffic struct {
 	MaxAttempts int     `json:"max_attempts,omitempty"`
 	FirstWait   float64 `json:"first_wait_seconds,omitempty"`
 	LongestWait float64 `json:"longest_wait_seconds,omitempty"`
+	// RetriesLong means that a message whose failure would block its key gets defaults.BlockingMaxAttempts instead.
+	RetriesLong bool `json:"retries_long,omitempty"`
 	// Unordered means that the route has order: none in this relay.
 	Unordered bool `json:"unordered,omitempty"`
 	// Stalled says why the route's handler makes no progress in this relay, and what to do. It is empty if

@@ -8,7 +8,10 @@ export interface HandlerOptions {
   concurrency?: number;
   /** Cancels a handler after this time, which spends an attempt. The default is 600. Infinity means no limit. */
   timeoutSeconds?: number;
-  /** Attempts, including the first, before a message fails. The default is 10. */
+  /**
+   * Attempts, including the first, before a message fails. The default is 10. Without `backoff`, it is 25 in about
+   * 13 hours for a message whose failure would block its key.
+   */
   maxAttempts?: number;
   /** The wait between attempts. By default it starts at 1 s and doubles up to 300 s, with a jitter of 0.2. */
   backoff?: { initialSeconds?: number; factor?: number; maxSeconds?: number; jitter?: number };

@@ -40,6 +40,9 @@ export function forgetRetries(): void {
 /** The relay's defaults. */
 const defaults = { maxAttempts: 10, initialMs: 1000, factor: 2, maxMs: 300_000 };
 
+/** The default for a message whose failure would block its key. */
+const blockingRetry = { max_attempts: 25, max: '1h' };
+
 const expiry: Failure = { state: 'expired', error: 'the message expired before it was handled' };
 
 /** Serves one handler during one call of `drain`. */
@@ -70,7 +73,7 @@ export class Retries {
 
   attemptOf(stored: Stored): { attempt: number; lastAttempt: boolean } {
     const { spent, failure } = this.historyOf(stored);
-    const maxAttempts = this.route.retry?.max_attempts ?? defaults.maxAttempts;
+    const maxAttempts = this.retryOf(stored).max_attempts ?? defaults.maxAttempts;
     return { attempt: spent + 1, lastAttempt: failure !== undefined || spent + 1 >= maxAttempts };
   }
 
@@ -96,7 +99,7 @@ export class Retries {
     const { attempt, lastAttempt } = this.attemptOf(stored);
     const history: History = { spent: attempt, dueAt: -Infinity };
     if (!lastAttempt && outcome !== 'permanent') {
-      if (now) history.dueAt = now.getTime() + this.backoffMs(attempt);
+      if (now) history.dueAt = now.getTime() + this.backoffMs(stored, attempt);
     } else if (!this.failureOf(stored) && includes(this.runner.givesUp, stored.message)) {
       history.failure = { state: 'failed', error };
     } else {
@@ -110,9 +113,16 @@ export class Retries {
     if (key !== '' && this.route.order !== 'none') this.blockedKeys.add(key);
   }
 
+  private retryOf({ message }: Stored): NonNullable<Route['retry']> {
+    const { retry = {}, order, on_failure } = this.route;
+    const isSet = Object.values<unknown>(retry).some((value) => value !== undefined && value !== null);
+    const blocks = message.key !== '' && order !== 'none' && on_failure !== 'release';
+    return !isSet && blocks && !includes(this.runner.givesUp, message) ? blockingRetry : retry;
+  }
+
   /** Has no jitter, so that tests are repeatable. */
-  private backoffMs(attempt: number): number {
-    const { initial, factor, max } = this.route.retry ?? {};
+  private backoffMs(stored: Stored, attempt: number): number {
+    const { initial, factor, max } = this.retryOf(stored);
     const initialMs = initial ? parseDuration(initial) : defaults.initialMs;
     const maxMs = max ? parseDuration(max) : Math.max(defaults.maxMs, initialMs);
     return Math.min(initialMs * (factor ?? defaults.factor) ** (attempt - 1), maxMs);

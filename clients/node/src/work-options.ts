@@ -36,7 +36,7 @@ interface WorkerSettings extends Options, HandlerOptions {
   ssl?: boolean | SslOptions;
   /** If the database is unreachable or not migrated, `work` resolves, and the worker logs why and keeps trying. */
   waitForDatabase?: boolean;
-  /** How long running handlers get on a stop or pause. The default is half a lease: 7.5. */
+  /** How long running handlers get on a stop or pause. The default is 23 for a stop, and 7.5 for a pause. */
   drainSeconds?: number;
   /** Top-level settings as in the configuration file, such as { lease: '30s' }. */
   settings?: Record<string, unknown>;

@@ -59,11 +59,11 @@ groups:
           (
             max by (namespace, database, route) (postrider_held_messages)
             or max by (namespace, database, route) (last_over_time(postrider_held_messages[10m]))
-              and on (namespace, database, route) postrider_problems{kind="failed"}
+              and on (namespace, database, route) postrider_problems{kind=~"failed|retrying"}
           ) > 0
         labels: {severity: critical}
         annotations:
-          summary: Failed messages block their keys. Later messages of those keys wait until you retry, release or discard the failed ones. Other keys continue.
+          summary: Messages that have failed, or keep failing their attempts, block their keys. Later messages of those keys wait until they are sent, or you release or discard them. Other keys continue.
       - alert: PostriderFailed
         expr: |-
           max by (namespace, database, route) (postrider_problems{kind="failed",level="error"})
@@ -141,6 +141,9 @@ groups:
           )
           unless on (namespace, database, kind) (
             postrider_problems{kind="captured"} and on (namespace, database) ALERTS{alertname="PostriderSourceBroken",alertstate="firing"}
+          )
+          unless on (namespace, database, route, kind) (
+            postrider_problems{kind="retrying"} and on (namespace, database, route) ALERTS{alertname="PostriderKeyBlocked",alertstate="firing"}
           )
         for: 5m
         labels: {severity: warning}

@@ -39,6 +39,7 @@ relay:
   minReadySeconds: 30
   # To stop without repeats, a relay needs its longest publish_timeout and 5 s: 12.5 s by default.
   # For a webhook it needs the URL's timeout and 5 s: 20 s by default.
+  # A program with handlers needs its drain and 2 s: 30 s by default.
   terminationGracePeriodSeconds: 45
   # A busy relay was measured at 71 MiB, and frees memory eagerly from 192 MiB on. Raise the limit
   # with limits.in_flight_bytes, and for a fleet.

@@ -74,6 +74,7 @@ func Effects(action admin.Action, c admin.Counts) (sentences []string) {
 	case admin.Retry:
 		add(all > 0, "Each message gets a full set of attempts.")
 	case admin.Release:
+		add(c.States[outbox.StateRetrying] > 0, "The retrying messages fail now, without another attempt or a give-up function.")
 		add(all > 0, "The failed messages stay failed. Consumers get the later messages of their keys without them.")
 	case admin.Discard:
 		add(all > unrouted, "Discarded messages are not sent, unless they are already in flight. Later messages of their keys continue.")

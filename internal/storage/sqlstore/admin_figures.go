@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/storage/numset"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 	"github.com/postrider/postrider/internal/storage/statecount"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -45,10 +46,14 @@ const (
 	scheduledDueSQL = `SELECT coalesce(sum(state = 'scheduled'), 0) FROM (
 	SELECT state FROM postrider_parked {index by_due} WHERE route = ? AND shard = ? AND due >= ` + retriedDueSQL + ` AND due <= ? ORDER BY due LIMIT ?) AS p`
 
-	// heldKeysSQL selects up to ?3 keys that failed messages block on the shard ?2 of the route ?1. heldSQL counts
+	// holdsSQL is admin.Standing.Holds of the row p, if that closes its key.
+	holdsSQL = `(p.state = 'failed' AND p.due IS NULL OR p.state = 'retrying' AND p.attempts >= ` + waits.LongRetryAttemptsSQL + `
+	AND p.due > p.changed_at + ` + waits.LongRetrySecondsSQL + ` * 1000000)`
+
+	// heldKeysSQL selects up to ?3 keys that messages of the state ?4 hold on the shard ?2 of the route ?1. heldSQL counts
 	// them, and up to ?3 messages behind them.
-	heldKeysSQL = `SELECT DISTINCT key FROM postrider_parked {by_closing}
-	WHERE route = ?1 AND shard = ?2 AND {closing} AND state = 'failed' AND due IS NULL LIMIT ?3`
+	heldKeysSQL = `SELECT DISTINCT key FROM postrider_parked AS p {by_closing}
+	WHERE route = ?1 AND shard = ?2 AND {closing} AND state = ?4 AND ` + holdsSQL + ` LIMIT ?3`
 	heldSQL = `SELECT (SELECT count(*) FROM (` + heldKeysSQL + `) AS k), (SELECT count(*) FROM (SELECT 1 FROM (` + heldKeysSQL + `) AS k
 	{then} postrider_parked AS p {sqlite}INDEXED BY postrider_parked_blocked{mysql}{index by_key}{end}
 	WHERE p.route = ?1 AND p.shard = ?2 AND {blocked} AND p.key = k.key LIMIT ?3) AS k)`
@@ -74,6 +79,7 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 		}
 		s.QueuedAt = fromMicros(at)
 		s.AddTo(count)
+		return r.addHeld(route, shard, count.State)
 	case outbox.StateExpired:
 		var s statecount.Expired
 		since := r.status.At.Add(-statecount.Recently).UnixMicro()
@@ -84,11 +90,7 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 		s.LastAt = fromMicros(at)
 		s.AddTo(count)
 	case outbox.StateFailed:
-		var keys, messages int64
-		if err := r.tx.QueryRowContext(r.ctx, heldSQL, route, shard, r.options.CountUpTo).Scan(&keys, &messages); err != nil {
-			return err
-		}
-		r.route(route).Held.Add(keys, messages, r.options.CountUpTo)
+		return r.addHeld(route, shard, count.State)
 	case outbox.StateScheduled:
 		var due int64
 		row := r.tx.QueryRowContext(r.ctx, scheduledDueSQL, route, shard, r.status.At.UnixMicro(), r.options.CountUpTo)
@@ -97,6 +99,16 @@ func (r *statusReader) addDetails(route string, shard int, total int64, count *a
 		}
 		count.Due += due
 	}
+	return nil
+}
+
+// addHeld counts what the messages of a state hold on one shard.
+func (r *statusReader) addHeld(route string, shard int, state outbox.State) error {
+	var keys, messages int64
+	if err := r.tx.QueryRowContext(r.ctx, heldSQL, route, shard, r.options.CountUpTo, state).Scan(&keys, &messages); err != nil {
+		return err
+	}
+	r.route(route).HeldBy(state).Add(keys, messages, r.options.CountUpTo)
 	return nil
 }
 

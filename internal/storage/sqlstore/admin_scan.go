@@ -21,7 +21,7 @@ import (
 const (
 	// If a blocked message has no copy, its columns come from the message table.
 	scanColumns = ` n.seq, coalesce(l.id, p.id), coalesce(l.topic, p.topic), coalesce(l.key, p.key), coalesce(l.type, p.type), coalesce(l.created_at, p.created_at),
-	coalesce(l.not_before, p.not_before), coalesce(l.expires, p.expires), p.state, coalesce(p.attempts, 0), coalesce(p.error, ''), p.due, p.changed_at, coalesce(p.state = 'failed' AND p.closes AND p.due IS NULL, 0), coalesce(p.replay, 0), coalesce(p.error_class, ''),
+	coalesce(l.not_before, p.not_before), coalesce(l.expires, p.expires), p.state, coalesce(p.attempts, 0), coalesce(p.error, ''), p.due, p.changed_at, coalesce(p.closes AND ` + holdsSQL + `, 0), coalesce(p.replay, 0), coalesce(p.error_class, ''),
 	` + errortext.ReasonSQL + `, coalesce(p.waits_for, '') `
 
 	scanJoins = ` LEFT JOIN {log} AS l ON l.seq = n.seq LEFT JOIN postrider_parked AS p ON p.route = ?1 AND p.shard = ?2 AND p.seq = n.seq ORDER BY n.seq`

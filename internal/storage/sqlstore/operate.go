@@ -38,8 +38,9 @@ var actions = map[admin.Action]struct{ find, change string }{
 		`UPDATE postrider_parked SET due = CASE WHEN ` + rescheduleSQL + ` THEN not_before ELSE ` + retriedDueSQL + ` END,
 		expires = CASE WHEN ?5 OR ` + rescheduleSQL + ` THEN expires END, attempts = 0, changed_at = {now},
 		state = CASE WHEN ` + rescheduleSQL + ` THEN 'scheduled' WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END` + oneParkedSQL},
-	admin.Release: {parkedKeySQL + ` AND state = 'failed' AND closes AND due IS NULL`,
-		`UPDATE postrider_parked SET due = 0, changed_at = {now}` + oneParkedSQL},
+	// A message in a long retry fails, unless it is due: its attempt may be running.
+	admin.Release: {parkedKeySQL + ` AND closes AND ` + holdsSQL + ` AND (state = 'failed' OR due > {now})`,
+		`UPDATE postrider_parked SET state = 'failed', due = 0, changed_at = {now}` + oneParkedSQL},
 	admin.Discard: {parkedKeySQL + ` AND state <> 'discarded' AND ` + errortext.ReasonSQL + ` <> 'succeeded'`,
 		`UPDATE postrider_parked SET state = 'discarded', due = CASE WHEN ` + keepsLeaseSQL + ` THEN due WHEN closes THEN 0 END, changed_at = {now}` + oneParkedSQL},
 }

@@ -53,6 +53,7 @@ func adminStateTests[Tx any]() []storeTest[Tx] {
 		{name: "the backlog is all that is unsent", run: (*storeRig[Tx]).checkBacklog},
 		{name: "a scheduled message joins the backlog when it is due", run: (*storeRig[Tx]).checkScheduledBacklog},
 		{name: "held keys are those that a failed message blocks", run: (*storeRig[Tx]).checkHeld},
+		{name: "a message in a long retry holds its key, and can be released", run: (*storeRig[Tx]).checkLongRetry},
 		{name: "a retried message is queued since the retry", run: (*storeRig[Tx]).checkQueued},
 		{name: "a rejection shows among queued and snoozed messages", run: (*storeRig[Tx]).checkKindsOfRetrying},
 		{name: "waiting for a turn or an outage is no error", run: func(r *storeRig[Tx]) {
@@ -164,6 +165,33 @@ func (r *storeRig[Tx]) checkHeld() {
 	heldIs(admin.Held{Keys: 1})
 	r.act(admin.Request{Action: admin.Retry, Filter: admin.Filter{Key: new("alone")}})
 	heldIs(admin.Held{})
+}
+
+func (r *storeRig[Tx]) checkLongRetry() {
+	r.enqueue(message("", "no key"), message("few attempts", "f1"), message("short wait", "s1"))
+	r.enqueue(messages("long", "l1", "l2", "l3")...)
+	lease := r.acquire(hold(true))
+	got := r.take(lease, 6)
+	after := func(d storage.Delivery, attempts int, wait time.Duration) storage.Outcome {
+		d.Attempts = attempts - 1
+		return retrying(d, wait)
+	}
+	const long, short = 370 * time.Second, 350 * time.Second
+	r.settle(lease, after(got[0], 10, long), after(got[1], 9, long), after(got[2], 10, short))
+	r.settle(lease, append([]storage.Outcome{after(got[3], 10, long)}, blocked(got[4:]...)...)...)
+	if s := r.routeStatus("route"); s.HeldByRetries != (admin.Held{Keys: 1, Messages: 2}) || s.Held != (admin.Held{}) {
+		r.tb.Errorf("held by retries %+v, and by failures %+v", s.HeldByRetries, s.Held)
+	}
+
+	r.acts(admin.Request{Action: admin.Release, Filter: admin.Filter{Route: "route", States: []outbox.State{outbox.StateRetrying}}}, "l1")
+	if s := r.routeStatus("route"); s.HeldByRetries != (admin.Held{}) || s.Held != (admin.Held{}) {
+		r.tb.Errorf("after the release, held by retries %+v, and by failures %+v", s.HeldByRetries, s.Held)
+	}
+	for _, d := range r.take(lease, 3) {
+		if isHead := d.Seq == got[3].Seq; d.Released != isHead || isHead != (d.State == outbox.StateFailed) {
+			r.tb.Errorf("after the release: %+v", d)
+		}
+	}
 }
 
 func (r *storeRig[Tx]) checkScheduledBacklog() {

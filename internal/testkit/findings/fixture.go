@@ -56,6 +56,10 @@ func held(keys, messages int64) change {
 	return func(r *admin.RouteStatus) { r.Held = admin.Held{Keys: keys, Messages: messages} }
 }
 
+func heldByRetries(keys, messages int64) change {
+	return func(r *admin.RouteStatus) { r.HeldByRetries = admin.Held{Keys: keys, Messages: messages} }
+}
+
 func pending(n int64, age time.Duration) change {
 	return func(r *admin.RouteStatus) { r.Pending, r.OldestPending = n, ago(age) }
 }

@@ -37,16 +37,16 @@ func (a *Admin) BlockedKeys(_ context.Context, route string, only []string, limi
 	return admin.BlockedKeys{Keys: keys[:min(len(keys), limit)], Total: int64(len(keys))}, nil
 }
 
-// countHeld adds the keys that failed messages block, and the messages behind them, each up to upTo.
-func (c *cursor) countHeld(held *admin.Held, upTo int) {
+// countHeld adds the keys that messages of a state hold, and the messages behind them, each up to upTo.
+func (c *cursor) countHeld(r *admin.RouteStatus, state outbox.State, upTo int) {
 	keys, messages := 0, 0
 	for key, head := range c.heads() {
-		if head.state == outbox.StateFailed {
+		if head.state == state && head.holds() {
 			keys++
 			messages += len(c.keys[key].blocked)
 		}
 	}
-	held.Add(int64(min(keys, upTo)), int64(min(messages, upTo)), upTo)
+	r.HeldBy(state).Add(int64(min(keys, upTo)), int64(min(messages, upTo)), upTo)
 }
 
 // heads returns, by key, the first message for which blocked ones wait.

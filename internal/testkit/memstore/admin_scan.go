@@ -11,7 +11,6 @@ import (
 	"github.com/postrider/postrider/internal/admin"
 	"github.com/postrider/postrider/internal/storage/unrouted"
 	"github.com/postrider/postrider/internal/text/topics"
-	"github.com/postrider/postrider/outbox"
 )
 
 // Scan returns the next messages of one shard of one route that match the filter. It implements
@@ -75,7 +74,7 @@ func (a *Admin) Tails(context.Context, int) (map[int]int64, error) {
 func (p *parked) standing() admin.Standing {
 	s := admin.Standing{
 		State: p.state, Attempts: p.attempts, Error: p.err.Text(), Wait: p.err.Wait(), Class: p.class, ChangedAt: asStored(p.changedAt), Replay: p.message.Replay,
-		Holds: p.state == outbox.StateFailed && p.blocksParked(),
+		Holds: p.holds(),
 	}
 	switch {
 	case p.operatorSettled(): // it is due only to tell the relay what an operator did

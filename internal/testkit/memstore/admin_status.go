@@ -85,7 +85,8 @@ func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.Rou
 		setIfOlder(&r.OldestPending, oldest)
 		setIfOlder(&r.OldestUnread, unread)
 		c.countParked(&r, counts, countUpTo, now)
-		c.countHeld(&r.Held, countUpTo)
+		c.countHeld(&r, outbox.StateFailed, countUpTo)
+		c.countHeld(&r, outbox.StateRetrying, countUpTo)
 		lastErrors = append(lastErrors, c.lastErrors()...)
 	}
 	for _, state := range admin.States {

@@ -70,8 +70,8 @@ func (c *cursor) applyAction(p *parked, op *admin.Operation) bool {
 			due = atOnce // the lease does not know of it yet
 		}
 		c.setState(p, outbox.StateDiscarded, p.closesKey, due)
-	case action == admin.Release && p.state == outbox.StateFailed && p.blocksParked():
-		c.setState(p, p.state, true, atOnce)
+	case action == admin.Release && p.holds() && (p.state == outbox.StateFailed || p.due.After(time.Now())):
+		c.setState(p, outbox.StateFailed, true, atOnce)
 	case action == admin.Retry && op.KeepNotBefore && p.state == outbox.StateDiscarded && p.message.Replay == 0 && !p.closesKey && p.message.NotBefore.After(time.Now()):
 		p.attempts = 0
 		c.setState(p, outbox.StateScheduled, false, p.message.NotBefore)

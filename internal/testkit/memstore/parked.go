@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/inflight"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -74,6 +75,12 @@ func (p *parked) dueAtOnce() bool { return !p.due.IsZero() && !p.due.After(atOnc
 func (p *parked) blocksParked() bool {
 	awaitsCall := p.due.After(atOnce) // also if it is discarded
 	return p.closesKey && p.state != outbox.StateBlocked && (!p.operatorSettled() || awaitsCall)
+}
+
+// holds is admin.Standing.Holds.
+func (p *parked) holds() bool {
+	isLongRetry := p.state == outbox.StateRetrying && waits.IsLongRetry(p.attempts, p.due.Sub(p.changedAt))
+	return (p.state == outbox.StateFailed || isLongRetry) && p.blocksParked()
 }
 
 // parkedOfKey has the parked messages of one key.

@@ -58,6 +58,8 @@ type releaseCommand struct{ actFlags }
 func (*releaseCommand) Help() string {
 	return `A failed message blocks the later messages of its key, unless the route has on_failure: release. This command unblocks them. The failed message stays failed. If you retry it later, it arrives after them.
 
+With --state retrying, it also takes messages that list shows as blocking their keys, after ten attempts. They fail at once.
+
 Example:
 
   postrider release --route orders --key 4711`

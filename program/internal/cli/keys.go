@@ -124,8 +124,11 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 	}
 	if rejected != nil {
 		lines = append(lines, "A key whose first message (HEAD) is retrying continues when an attempt succeeds. To intervene for key "+phrase.Name(rejected.Key)+":",
-			o.headCommand(rejected, "retry", "after you have fixed the cause: makes the next attempt now"),
-			o.headCommand(rejected, "discard", "sends the later messages, and never this one"))
+			o.headCommand(rejected, "retry", "after you have fixed the cause: makes the next attempt now"))
+		if rejected.Head.Holds {
+			lines = append(lines, o.headCommand(rejected, "release", "sends the later messages, and lets this one fail"))
+		}
+		lines = append(lines, o.headCommand(rejected, "discard", "sends the later messages, and never this one"))
 	}
 	if noFunction {
 		lines = append(lines, "A key whose first message (HEAD) has a type without a function waits until you deploy a function for that type, or ignore it.")

@@ -22,7 +22,7 @@ type pauseCommand struct {
 }
 
 func (*pauseCommand) Help() string {
-	return `The pause lasts until you resume the route, even if relays restart. Relays start no call after two seconds. A running call is cancelled if it outlasts the drain, by default half a lease, or a webhook's timeout if that is longer. It runs again after resume. Messages wait in the outbox meanwhile, and can still expire.
+	return `The pause lasts until you resume the route, even if relays restart. Relays start no call after two seconds. A running call is cancelled if it outlasts the drain that you have set, or else half a lease, or a webhook's timeout if that is longer. It runs again after resume. Messages wait in the outbox meanwhile, and can still expire.
 
 For a fleet, it pauses the route in all databases. --db NAME selects one.
 

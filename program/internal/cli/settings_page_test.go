@@ -177,7 +177,7 @@ func TestSettingsPageTellsDefaults(t *testing.T) {
 			got, problems := loadText(r.file(literal[0]))
 			if got != nil {
 				got.HTTPSet, got.RetentionSet = want.HTTPSet, want.RetentionSet
-				got.ParkedPendingSet, got.Routes[0].MaxAttemptsSet = false, false
+				got.ParkedPendingSet, got.Routes[0].MaxAttemptsSet, got.Routes[0].RetrySet = false, false, false
 				got.MaxPollIntervalSet = false
 			}
 			if !reflect.DeepEqual(got, want) {

@@ -224,6 +224,12 @@ func Route(r *config.Route, publisher outbox.Publisher) relay.Route {
 // relay, 0 means the default, and a negative value means none.
 func retry(route *config.Route) relay.RetryPolicy {
 	r := route.Retry
+	unset := config.Retry{
+		MaxAttempts: defaults.MaxAttempts, Initial: defaults.RetryInitial, Factor: defaults.RetryFactor, Max: defaults.RetryMax, Jitter: defaults.RetryJitter,
+	}
+	if !route.RetrySet && r == unset { // a program may have changed the settings that it has loaded
+		return relay.RetryPolicy{}
+	}
 	p := relay.RetryPolicy{MaxAttempts: r.MaxAttempts, Initial: r.Initial, Factor: r.Factor, Max: r.Max, Jitter: r.Jitter}
 	if !route.MaxAttemptsSet && p.MaxAttempts == defaults.MaxAttempts {
 		p.MaxAttempts = 0 // the relay treats an explicit value differently

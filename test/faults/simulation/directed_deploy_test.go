@@ -31,12 +31,30 @@ func renamedInTheEnd(settings relay.Route, m mode) plan {
 	}}
 }
 
+// throughLongOutage returns a plan in which a route without retry options gets ordinary errors for 11 minutes, and its
+// relays are deployed and killed meanwhile.
+func throughLongOutage(m mode) plan {
+	routes := oneRoute(relay.Route{}, m, receiver{})
+	routes[0].LongRetries = true
+	return plan{Shards: 2, Relays: 2, Routes: routes, Steps: []step{
+		{Do: outage{Load: "m", Answer: retryable, For: 11 * time.Minute}},
+		{time.Second, load{Name: "m", Topics: onlyA, Count: 6, Keys: 3}},
+		{10 * time.Minute, deploy{Change: "To", Overlap: 3 * time.Second}},
+		{12 * time.Minute, kill{}},
+		{22 * time.Minute, load{Name: "later", Topics: onlyA, Count: 3, Keys: 3}},
+	}}
+}
+
 var deployPlans = []directed{
 	{name: "renamed-handler-lacks-continue", on: onMemory, plan: renamedInTheEnd(relay.Route{}, handler)},
 	{name: "renamed-route-lacks-continue", on: onMemory, plan: renamedInTheEnd(relay.Route{To: "sqs://orders"}, batches)},
+	{name: "a-handler-outlasts-a-long-outage", on: onMemory, plan: throughLongOutage(handler)},
+	{name: "a-webhook-outlasts-a-long-outage", on: onMemory, plan: throughLongOutage(webhook)},
+	{name: "long-handlers-outlast-the-only-relays-stop", on: onMemory, plan: amongLongCalls(handler, 1, 0, step{10 * time.Second, restart{Down: time.Second}})},
 	{name: "long-handlers-outlast-a-deploy", long: true, plan: amongLongCalls(handler, 2, 35*time.Second, rollOut("To"))},
 	{name: "long-handlers-outlast-a-change-of-topics", long: true, plan: amongLongCalls(handler, 2, 35*time.Second, rollOut("Topics"))},
-	{name: "long-handlers-outlast-the-drain", on: onMemory, plan: amongLongCalls(handler, 2, 0, rollOut("To"))},
+	{name: "long-handlers-outlast-the-drain", on: onMemory, plan: amongLongCalls(handler, 2, 12*time.Second, rollOut("To"))},
+	{name: "long-handlers-end-within-the-default-drain", on: onMemory, plan: amongLongCalls(handler, 2, 0, rollOut("To"))},
 	{name: "long-handlers-meet-a-joining-relay", on: onMemory, plan: amongLongCalls(handler, 2, 0, step{Do: restart{Relay: 1, Down: 20 * time.Second}})},
 	{name: "long-webhooks-outlast-a-deploy", on: onMemory, plan: amongLongCalls(webhook, 2, 0, rollOut("To"))},
 	{name: "batch-outlives-a-discard-and-a-deploy", long: true, plan: plan{

@@ -79,6 +79,7 @@ type route struct {
 	LacksAddedType bool           // likewise: it has no function for addedType
 	Off            bool           // relays do not serve it
 	LacksContinue  bool           // with Off: they have it under a new name, which must wait
+	LongRetries    bool           // it has no retry option, and a failure of any of its messages would block a key
 	Receiver       receiver
 	Schedules      []schedule // of the relays that serve it
 }
@@ -89,6 +90,9 @@ func (r route) takes(topic string) bool {
 }
 
 func (r route) maxAttempts() int {
+	if r.LongRetries {
+		return defaults.BlockingMaxAttempts
+	}
 	return cmp.Or(r.Settings.Retry.MaxAttempts, defaults.MaxAttempts)
 }
 

@@ -143,7 +143,9 @@ func (p *process) config(s relay.Store) relay.Config {
 		s.Rate /= w.scale(time.Second).Seconds()
 		s.TotalRate /= w.scale(time.Second).Seconds()
 		s.PublishTimeout, s.InboxRetention = w.scale(s.PublishTimeout), w.scale(s.InboxRetention)
-		s.Retry.Initial, s.Retry.Max = w.scale(time.Second), w.scale(10*time.Second)
+		if !r.LongRetries {
+			s.Retry.Initial, s.Retry.Max = w.scale(time.Second), w.scale(10*time.Second)
+		}
 		c.Routes = append(c.Routes, s)
 	}
 	return c

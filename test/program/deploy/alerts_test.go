@@ -176,6 +176,7 @@ func TestOneCauseFiresOneAlert(t *testing.T) {
 		{name: "pause", example: "a pause was forgotten", alert: "PostriderPauseForgotten"},
 		{name: "failure", example: "a message has failed", alert: "PostriderFailed"},
 		{name: "failure with followers", example: "failed messages block their keys", alert: "PostriderKeyBlocked"},
+		{name: "long retry with followers", example: "messages in a long retry block their keys", alert: "PostriderKeyBlocked"},
 		{name: "failure without followers", example: "messages have failed for several causes", alert: "PostriderFailed"},
 		{name: "unrouted", example: "a topic has no route", alert: "PostriderUnrouted"},
 		{name: "broken adoption", example: "adopted table: its trigger is disabled", alert: "PostriderSourceBroken",

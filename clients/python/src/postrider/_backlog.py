@@ -25,6 +25,7 @@ _WORKER_ARGUMENTS = {*HANDLER_KEYS, "database_url", "transaction", "stop", *Opti
 
 # The relay's defaults and limits.
 _RETRY: dict[str, Any] = {"max_attempts": 10, "initial": "1s", "factor": 2, "max": "5m"}
+_BLOCKING_RETRY = {**_RETRY, "max_attempts": 25, "max": "1h"}  # for a message whose failure would block its key
 _MIN_SNOOZE = timedelta(milliseconds=100)
 _EXPIRY = Failure("expired", "the message expired before it was handled")
 
@@ -280,7 +281,7 @@ class Backlog:
 
     def as_delivered(self, handler: HandlerConfig, message: Received, is_alone: bool) -> Received:
         progress = self.progress(handler, message)
-        is_last = progress.failure is not None or progress.attempt >= _retry(handler)["max_attempts"]
+        is_last = progress.failure is not None or progress.attempt >= _retry(handler, message)["max_attempts"]
         return replace(
             message,
             headers=dict(message.headers),
@@ -327,7 +328,7 @@ class Backlog:
             self.fail(delivery, progress, result["error"], error)
         else:
             if self.has_clock:
-                progress.due = now + _backoff(delivery.handler, progress.attempt)
+                progress.due = now + _backoff(_retry(delivery.handler, delivery.messages[0]), progress.attempt)
             progress.attempt += 1
 
     def fail(self, delivery: Delivery, progress: Progress, text: str, error: Exception) -> None:
@@ -356,14 +357,17 @@ def _takes(handler: HandlerConfig, message: Received) -> bool:
     return has_topic and not handler.dispatch.ignores(message)
 
 
-def _retry(handler: HandlerConfig) -> dict[str, Any]:
-    given = handler.route.get("retry") or {}
+def _retry(handler: HandlerConfig, message: Received) -> dict[str, Any]:
+    route = handler.route
+    given = route.get("retry") or {}
+    blocks = message.key and route.get("order") != "none" and route.get("on_failure") != "release"
+    if blocks and all(value is None for value in given.values()) and not handler.dispatch.can_give_up(message):
+        return _BLOCKING_RETRY
     return {key: given.get(key) or default for key, default in _RETRY.items()}
 
 
-def _backoff(handler: HandlerConfig, attempt: int) -> timedelta:
+def _backoff(retry: Mapping[str, Any], attempt: int) -> timedelta:
     """Return the delay after an attempt, without jitter."""
-    retry = _retry(handler)
     delay = _seconds.parse(retry["initial"])
     longest = max(_seconds.parse(retry["max"]), delay)
     for _ in range(attempt - 1):

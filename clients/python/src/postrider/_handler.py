@@ -30,7 +30,7 @@ class HandlerOptions(CronOptions, total=False):
     """A duration is a timedelta or a number of seconds."""
 
     ignore: list[str] | tuple[str, ...]  # types of this topic that need no function; "*" is all others
-    max_attempts: int  # including the first; 10
+    max_attempts: int  # including the first; 10, or 25 if a failure would block a key and no retry option is set
     retry_initial: timedelta | float  # the delay after the first attempt; 1 second
     retry_factor: float  # multiplies each further delay; 2
     retry_max: timedelta | float  # the longest delay; 5 minutes
