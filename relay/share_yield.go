@@ -84,6 +84,9 @@ func (l *rosterWatch) chooseRoutes(members []storage.Member, isPaused map[string
 		if r.undecided.Load() != nil { // it would keep shards from a relay that has start
 			continue
 		}
+		if r.isBlocked() {
+			continue
+		}
 		if isPaused[r.storedName] {
 			if !r.choice.Status().Yielded || len(peers[r.storedName]) == 0 {
 				l.self.Routes = append(l.self.Routes, r.storedName)

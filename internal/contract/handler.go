@@ -35,6 +35,11 @@ type Inbox struct {
 	// and ends those that it cannot start with ErrUnstarted. The result changes only when a call ends. It does not
 	// block, and may be nil.
 	ExtraCalls func() int
+	// Blocked reports whether the handler runs in another process, which lives but does not respond. The relay then
+	// hands the route's shards over. It does not block, and may be nil.
+	Blocked func() bool
+	// Timeout limits how long a call of such a process keeps its key, if its Progress has no deadline. 0 means no limit.
+	Timeout time.Duration
 	// Keep is how long it remembers a message. 0 means for ever.
 	Keep time.Duration
 	// Forget deletes old records until ctx ends. It is nil if Keep is 0.

@@ -136,6 +136,7 @@ type HandlerServer struct {
 	monitor  *monitor
 	logger   *slog.Logger
 	paths    atomic.Pointer[http.ServeMux]
+	failure  atomic.Pointer[string] // see Fail
 }
 
 // StartHandlerServer serves the address of the settings, if there is one. Call Close afterwards.
@@ -147,6 +148,10 @@ func StartHandlerServer(c *config.Config, logger *slog.Logger) (*HandlerServer, 
 	s := &HandlerServer{listener: listener, logger: logger}
 	s.notReady(processRegistry(), "starting")
 	s.monitor = serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if reason := s.failure.Load(); reason != nil {
+			respond(w, http.StatusServiceUnavailable, "not ready", *reason)
+			return
+		}
 		s.paths.Load().ServeHTTP(w, r)
 	}), logger)
 	return s, nil
@@ -161,14 +166,11 @@ func (s *HandlerServer) notReady(metrics prometheus.Gatherer, reason string) {
 // Waiting fails /readyz, until the next call of RunHandlers.
 func (s *HandlerServer) Waiting() { s.notReady(processRegistry(), "waiting for the database") }
 
-// Fail answers every request with the reason, until the next call of RunHandlers. So a liveness probe fails too.
-func (s *HandlerServer) Fail(reason string) {
-	paths := http.NewServeMux()
-	paths.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, http.StatusServiceUnavailable, "not ready", reason)
-	})
-	s.paths.Store(paths)
-}
+// Fail answers every request with the reason, until Recover. So a liveness probe fails too.
+func (s *HandlerServer) Fail(reason string) { s.failure.Store(&reason) }
+
+// Recover ends the effect of Fail.
+func (s *HandlerServer) Recover() { s.failure.Store(nil) }
 
 // Close stops the server.
 func (s *HandlerServer) Close() { s.monitor.close(context.Background()) }

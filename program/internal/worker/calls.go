@@ -16,28 +16,23 @@ type call struct {
 	number   int64
 	handler  string
 	messages []uuid.UUID
-	givesUp  bool // it is for the give-up function
 	progress *contract.Progress
 	permit   func() bool    // see permitStart
 	began    chan time.Time // gets a value when the parent reports that the handler has begun
 	result   chan input
 }
 
-// calls are the deliveries without a result. They outlive a run of the relay. The zero value is empty.
+// calls are the deliveries without a result. The zero value is empty.
 // It is safe for concurrent use.
 type calls struct {
-	mu      sync.Mutex
-	last    int64
-	running map[int64]*call
-	// detached are the calls without a transaction that the previous run of the relay left behind. Only this
-	// process learns their results.
-	detached []*call
+	mu       sync.Mutex
+	last     int64
+	running  map[int64]*call
 	answered time.Time // when a handler last returned without reporting an outage
 }
 
 func (cs *calls) add(ctx context.Context, handler string, messages []uuid.UUID) *call {
 	c := &call{handler: handler, messages: messages, progress: contract.ProgressOf(ctx), began: make(chan time.Time, 1), result: make(chan input, 1)}
-	c.givesUp = contract.AttemptOf(ctx, 0).Failure != nil
 	c.permit = func() bool { return permitStart(ctx) }
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -107,33 +102,6 @@ func (cs *calls) end(result input) {
 	if !slices.Contains([]string{"unavailable", "silent", "disconnected", "held", "unstarted"}, result.Outcome) {
 		cs.answered = time.Now()
 	}
-}
-
-// maxDetached bounds calls.detached, because other workers may take over their messages.
-const maxDetached = 10_000
-
-// detach keeps a call whose result nobody awaits, for the next delivery of its message.
-func (cs *calls) detach(c *call) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	cs.detached = append(cs.detached, c)
-	if len(cs.detached) > maxDetached {
-		cs.detached = cs.detached[1:]
-	}
-}
-
-// reattach returns the detached call of a message, or nil.
-func (cs *calls) reattach(handler string, message uuid.UUID, progress *contract.Progress) *call {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	for i, c := range cs.detached {
-		if c.has(handler, message) {
-			cs.detached = slices.Delete(cs.detached, i, i+1)
-			c.progress = progress
-			return c
-		}
-	}
-	return nil
 }
 
 func (c *call) has(handler string, message uuid.UUID) bool {

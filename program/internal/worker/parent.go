@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
@@ -31,6 +32,7 @@ type parent struct {
 	heard    chan struct{}   // has a value if a line has arrived since the last receive
 	stopping context.Context // ends when the parent asks to stop
 	alive    context.Context // ends, with a cause, when the parent has died or violated the protocol
+	blocked  atomic.Bool     // it lives, but has not responded for a lease
 	calls    calls
 }
 
@@ -116,7 +118,7 @@ func (p *parent) leftCleanly() bool {
 const flushTimeout = 5 * time.Second
 
 // sender writes lines to the parent, and combines those that are waiting into one write. It never
-// blocks the relay. Its buffer stays small because the relay stops when the parent does not respond.
+// blocks the relay. Its buffer stays small because a parent that does not respond loses its shards.
 type sender struct {
 	mu      sync.Mutex
 	changed *sync.Cond

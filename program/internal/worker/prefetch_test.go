@@ -56,7 +56,7 @@ func withPrefetch(t *testing.T, test func(f *prefetchFixture)) {
 			parent: f.parent, log: slog.New(slog.DiscardHandler), start: start{Prefetch: true, Progress: true, Handlers: []handler{{Name: "billing"}}},
 			config: &config.Config{Routes: []config.Route{{Name: "billing", Concurrency: 2}}},
 		}
-		publisher := f.timings.Publisher("billing", w.publishers(noDatabase{}, nil)[0])
+		publisher := f.timings.Publisher("billing", w.publishers(noDatabase{})[0])
 		route := relay.Route{Name: "billing", Topics: []string{"orders"}, Concurrency: 2, Publisher: publisher}
 		var err error
 		if f.relay, err = relay.New(relay.Config{Store: f.store, Logger: w.log, Routes: []relay.Route{route}}); err != nil {

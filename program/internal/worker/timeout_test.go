@@ -29,7 +29,7 @@ func withTimeout(t *testing.T, timeout *millis, test func(f *timeoutFixture)) {
 			config: &config.Config{Routes: []config.Route{{Name: "billing"}}},
 		}
 		defer w.parent.close()
-		f.publisher = w.publishers(noDatabase{}, nil)[0].(*publisher)
+		f.publisher = w.publishers(noDatabase{})[0].(*publisher)
 		test(f)
 	})
 }

@@ -3,6 +3,7 @@
 package contract
 
 import (
+	"syscall"
 	"testing"
 
 	"github.com/postrider/postrider/internal/testkit/testsize"
@@ -82,16 +83,17 @@ func TestMessageThatKillsItsBatchFailsAlone(t *testing.T) {
 
 func TestFrozenTransactionDelaysOnlyItsKeys(t *testing.T) {
 	each(t, withTransaction, func(t *testing.T, v variant) {
-		t.Run("killed", func(t *testing.T) { testFrozenTransaction(t, v, (*worker).kill) })
+		t.Run("killed", func(t *testing.T) { testFrozenTransaction(t, v, syscall.SIGKILL) })
 		if testsize.Wide() {
-			t.Run("thawed", func(t *testing.T) { testFrozenTransaction(t, v, (*worker).thaw) })
+			t.Run("thawed", func(t *testing.T) { testFrozenTransaction(t, v, syscall.SIGCONT) })
 		}
 	})
 }
 
+// The child freezes too, as in a paused virtual machine, so nothing but the transaction keeps the keys.
 // A frozen batch has the inbox records of two keys. Only its first message has an advisory lock,
 // so the second worker finds the other key held in another way.
-func testFrozenTransaction(t *testing.T, v variant, endFreeze func(*worker)) {
+func testFrozenTransaction(t *testing.T, v variant, endFreeze syscall.Signal) {
 	db := v.postgres(t)
 	d := description{LeaseMS: 2000, Handlers: []handler{{Name: "stats", MaxAttempts: 2}}}
 	var neighbour string
@@ -105,7 +107,7 @@ func testFrozenTransaction(t *testing.T, v variant, endFreeze func(*worker)) {
 	db.enqueue(held...)
 	frozen := v.start(db, d)
 	frozen.awaitEvents(len(held), "started stats frozen")
-	frozen.freeze()
+	frozen.signalAll(syscall.SIGSTOP)
 	frozen.expectBatched("stats", neighbour, 0)
 
 	others := sequences("stats", 2*batchKeys, 2*scale(), insert)
@@ -117,7 +119,7 @@ func testFrozenTransaction(t *testing.T, v variant, endFreeze func(*worker)) {
 	second.expectEvents(0, "started stats frozen")
 
 	frozen.open("end")
-	endFreeze(frozen)
+	frozen.signalAll(endFreeze)
 	db.awaitSent("stats", len(held)+len(others)+1)
 	db.expectTotal("stats", len(held)+len(others)+1)
 	db.expectEffectsInOrder()

@@ -119,3 +119,28 @@ func testFailoverDuringLeftCalls(t *testing.T, v variant, lags bool) {
 		}
 	}
 }
+
+// For its child, a stopped process is the same as a blocked event loop, or a call that keeps Python's interpreter lock.
+func TestBlockedProcessKeepsTheKeysOfItsCalls(t *testing.T) {
+	each(t, withChildProcess.except("the inbox record of its transaction keeps the key anyway", untyped, inTransaction, batch, task), func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		d := shortLeaseWorker()
+		blocked := v.start(db, d)
+		calls := startOnEachShard(db, blocked, "mail", "long", waitFor("end"), insert)
+		enqueueFollowers(db, calls...)
+		taken := shardsOfSuccessors(db, blocked)
+		blocked.freeze()
+		other := v.start(db, d)
+		other.open("end")
+		db.await(shards, taken)
+		time.Sleep(handoverLease) // after which a row that nobody renews is due
+		serveEachShard(db, "mail", "short")
+		other.expectEvents(0, "started mail long")
+
+		blocked.open("end")
+		blocked.thaw()
+		awaitKeysInOrder(db, calls...)
+		blocked.awaitReady()
+		blocked.awaitLog("blocked or frozen", "interpreter lock")
+	})
+}

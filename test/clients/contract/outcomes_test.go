@@ -81,8 +81,7 @@ func TestIdleTransactionTimeoutSpendsAttempts(t *testing.T) {
 	})
 }
 
-// While the process is blocked its child gives up the leases, and counts that as crashes. After two, the
-// next message is a suspect, whose only attempt is recorded before its handler commits.
+// Each call blocks the process for so long that its child releases the shards. That is no crash, and spends no attempt.
 func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 	const lease = time.Second
 	each(t, everyVariant.except("nothing blocks all goroutines", golang), func(t *testing.T, v variant) {
@@ -92,20 +91,10 @@ func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 		w := v.start(db, description{LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
 			{Name: "billing", BatchSize: 1, MaxAttempts: 1},
 		}})
-		db.await(len(blocking), "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
-		w.await("the handlers return", func() error {
-			running := len(w.events.linesWith("started")) - len(w.events.linesWith("ended"))
-			return programs.Unless(running == 0, "%d are running", running)
-		})
-		db.await(0, busySessions)
-		check(t, db.has(true, "SELECT count(*) > 0 FROM effects"))
-		if v.kind.hasTransaction() {
-			db.await(0, "SELECT count(*) FROM @messages WHERE (state = 'sent') <> (key IN (SELECT k FROM effects))")
-		}
+		db.awaitState("sent", blocking...)
 		for _, m := range blocking {
-			if db.hasState(m, "sent") == nil {
-				db.awaitDespiteCrashes(m)
-			}
+			db.expectEffects(1, m)
 		}
+		w.expectEvents(len(blocking), "started billing")
 	})
 }

@@ -189,7 +189,7 @@ func TestBlockedParentLosesItsShardsAndResumes(t *testing.T) {
 	d.enqueue(order("a", "1"))
 	address := fmt.Sprint("127.0.0.1:", must(reserve.Ports(1))[0])
 	blocked := ready(t, d.url, object{"settings": object{"lease": "8s", "http": address}})
-	blocked.expect("deliver")
+	call := blocked.expect("deliver")
 	blocked.blocked.Store(true)
 	d.await(0, "SELECT count(*) FROM @cursor WHERE lease_until > now()")
 	other := ready(t, d.url, nil)
@@ -204,15 +204,31 @@ func TestBlockedParentLosesItsShardsAndResumes(t *testing.T) {
 			return programs.Unless(response.StatusCode == http.StatusServiceUnavailable && strings.Contains(body, "blocked or frozen"), "%s", body)
 		})
 	}
-	other.respond(other.expect("deliver"), "ok")
+	d.enqueue(order("b", "1"))
+	l := other.expect("deliver")
+	if l.field("key") != "b" {
+		t.Errorf("the other worker gets %v, which is still running", l.Message)
+	}
+	other.respond(l, "ok")
 	other.stop()
 
-	d.enqueue(order("b", "1"))
+	d.enqueue(order("c", "1"))
 	blocked.blocked.Store(false)
-	blocked.send(object{"type": "pong"})
-	if l := blocked.expect("deliver"); l.field("key") != "b" {
+	blocked.respond(call, "ok")
+	if l := blocked.expect("deliver"); l.field("key") != "c" {
 		t.Errorf("after resuming it gets %v", l.Message)
 	}
+}
+
+func TestBlockedParentLosesAKeyAfterItsTimeout(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, d *database) {
+		d.enqueue(order("a", "1"))
+		// With progress, the child waits for a begin that never comes.
+		blocked := ready(t, d.url, object{"settings": object{"lease": "2s"}, "timeout_ms": 4000, "progress": true})
+		blocked.expect("deliver")
+		blocked.blocked.Store(true)
+		ready(t, d.url, nil).expect("deliver")
+	})
 }
 
 func TestInboxRetention(t *testing.T) {

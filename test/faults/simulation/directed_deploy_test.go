@@ -56,6 +56,7 @@ var deployPlans = []directed{
 	{name: "long-handlers-outlast-the-drain", on: onMemory, plan: amongLongCalls(handler, 2, 12*time.Second, rollOut("To"))},
 	{name: "long-handlers-end-within-the-default-drain", on: onMemory, plan: amongLongCalls(handler, 2, 0, rollOut("To"))},
 	{name: "long-handlers-meet-a-joining-relay", on: onMemory, plan: amongLongCalls(handler, 2, 0, step{Do: restart{Relay: 1, Down: 20 * time.Second}})},
+	{name: "long-handlers-block-their-process", on: onMemory, plan: amongLongCalls(handler, 2, 0, step{10 * time.Second, block{For: 40 * time.Second}})},
 	{name: "long-webhooks-outlast-a-deploy", on: onMemory, plan: amongLongCalls(webhook, 2, 0, rollOut("To"))},
 	{name: "batch-outlives-a-discard-and-a-deploy", long: true, plan: plan{
 		Drain: 35 * time.Second, Routes: batchHandler(5, relay.Route{}, receiver{}), Steps: []step{

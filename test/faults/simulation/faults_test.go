@@ -1,6 +1,9 @@
 package simulation
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // kill ends a relay without warning. Its supervisor restarts it.
 type kill struct{ Relay int }
@@ -20,6 +23,27 @@ func (f freeze) run(w *world) {
 		p.disable(w.scale(f.For))
 	})
 	w.sleep(f.For)
+}
+
+// block tells a relay that the process of its handlers does not respond. It is no fault: the relay must hand its shards
+// over, and the calls that it has begun must go on undisturbed. All routes must be handlers, and another relay must run.
+type block struct {
+	Relay int
+	For   time.Duration
+}
+
+func (b block) run(w *world) {
+	p := w.replica(b.Relay).Load()
+	w.locked(func() { w.handOver(0) })
+	p.blocked.Store(true)
+	w.sleep(b.For)
+	for _, route := range p.running()[0].Stats().Routes {
+		if route.ShardsHeld > 0 {
+			w.ok("hand the shards of a blocked process over", fmt.Errorf("%s still holds %d", p.name, route.ShardsHeld))
+		}
+	}
+	p.blocked.Store(false)
+	w.locked(func() { w.handOver(0) })
 }
 
 // partition cuts one relay off from the database, or all that are running.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
@@ -16,11 +17,12 @@ import (
 // calls to the store and the receivers.
 type process struct {
 	*lifetime
-	w      *world
-	relays []*relay.Relay // nil if it could not start
-	cancel func()
-	exited chan struct{}
-	joined sync.Once // the roster
+	w       *world
+	relays  []*relay.Relay // nil if it could not start
+	cancel  func()
+	exited  chan struct{}
+	joined  sync.Once   // the roster
+	blocked atomic.Bool // see contract.Inbox.Blocked
 
 	// The world's mutex guards these.
 	dead                          bool
