@@ -59,8 +59,11 @@ export function sslOfConnection(candidate: unknown): DriverSsl | false | undefin
   return { ...options, key: options.key, verifyIdentity: isMysql ? Boolean(options.verifyIdentity) : true };
 }
 
-/** Returns the options of the driver behind a transaction. Kysely and pg-promise hide it. */
-export async function sslOfTransaction(tx: unknown): Promise<DriverSsl | false | undefined> {
+/**
+ * Returns the options of the driver behind a transaction. Kysely and pg-promise hide it. With null, the options are
+ * hidden too, but the driver is known not to be pg.
+ */
+export async function sslOfTransaction(tx: unknown): Promise<DriverSsl | false | null | undefined> {
   const shape = tx as Shapes;
   // Prisma comes first: it has a property for each model, and a model can have any name.
   if (has(shape.$queryRawUnsafe)) return sslOfPrisma(shape);
@@ -69,7 +72,7 @@ export async function sslOfTransaction(tx: unknown): Promise<DriverSsl | false |
   if (shape.getTransactionContext) return sslOfTransaction(shape.getTransactionContext() ?? {}); // MikroORM 6
   if (shape.client?.transacting) return sslOfConnection(await shape.client.acquireConnection()); // Knex
   const driver = (behindDrizzle(tx) ?? shape.queryRunner?.databaseConnection ?? tx) as Shapes; // or behind TypeORM
-  if (has(driver.unsafe)) return driver.options?.sslMode ? sslOfBun(driver.options) : sslOfSqlTag(driver);
+  if (has(driver.unsafe)) return driver.options?.sslMode !== undefined ? sslOfBun(driver.options) : sslOfSqlTag(driver);
   return sslOfConnection(driver) ?? sslOfConnection(driver.connection); // Sequelize
 }
 
@@ -101,8 +104,10 @@ async function sslOfBun({ hostname, sslMode = 0, tls }: BunOptions): Promise<Dri
 }
 
 /** postgres.js 4 has its options on a query, which runs only if it is awaited (`secureOptions` in its src/socket.js). */
-function sslOfSqlTag(sql: Shapes): DriverSsl | false {
-  const ssl = sql.unsafe?.('SELECT 1').handler?.options?.ssl;
+function sslOfSqlTag(sql: Shapes): DriverSsl | false | null {
+  const options = sql.unsafe?.('SELECT 1').handler?.options;
+  if (!options) return null; // postgres.js 3
+  const { ssl } = options;
   if (!ssl || ssl === 'disable' || ssl === 'allow' || ssl === 'prefer') return false;
   if (ssl === 'require') return { rejectUnauthorized: false };
   return typeof ssl === 'object' ? ssl : {};
@@ -115,7 +120,10 @@ function sslOfSqlTag(sql: Shapes): DriverSsl | false {
 export function sslOfPgConfig({ connectionString = 'postgres:', ssl }: PgConfig): DriverSsl | false {
   if (!connectionString.startsWith('postgres')) return false;
   const query = new URLSearchParams(connectionString.split('?')[1]);
-  const inUrl = query.get('sslmode') ?? query.get('ssl');
+  // A file turns TLS on even beside ssl=0, and so does a direct negotiation without it.
+  const hasFile = ['sslrootcert', 'sslcert', 'sslkey'].some((name) => query.get(name));
+  const isDirect = query.get('sslnegotiation') === 'direct';
+  const inUrl = query.get('sslmode') ?? (hasFile ? 'true' : (query.get('ssl') ?? (isDirect ? 'true' : null)));
   if (!inUrl && ssl !== undefined) return ssl === true ? {} : ssl;
   const mode = inUrl ?? process.env.PGSSLMODE ?? '';
   if (mode === 'no-verify') return { rejectUnauthorized: false };

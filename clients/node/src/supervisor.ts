@@ -9,7 +9,7 @@ import type { Incoming } from './message.js';
 import type { Result } from './outcomes.js';
 import { isMistake } from './startup.js';
 import { sleep } from './timers.js';
-import { tlsOfDriver } from './tls.js';
+import { hiddenDriver, tlsOfDriver } from './tls.js';
 
 const restartMs = { first: 100, longest: 5000 };
 
@@ -49,7 +49,9 @@ export class Supervisor {
         // The relay must not log in before it knows what the application verifies.
         const tls = start.tls ?? (findings && tlsOfDriver(findings.ssl, start.database_url));
         this.holds = tls === undefined;
-        this.child = startChild(binary, { ...start, progress, tls, hold: this.holds, owner: this.owner }, parent);
+        const hidden = start.tls === undefined && findings?.hidesSsl ? hiddenDriver : undefined;
+        const fields = { ...start, ...hidden, progress, tls, hold: this.holds, owner: this.owner };
+        this.child = startChild(binary, fields, parent);
         const { error, retryable } = await this.child.exited;
         if (signal.aborted) break;
         if (this.holds && this.started && this.handlers.findings) continue;

@@ -37,6 +37,12 @@ export interface RelayTls {
   min_version?: string;
 }
 
+/** The fields of `start` that say that the driver's settings are hidden. The relay decides whether that matters. */
+export const hiddenDriver = {
+  driver_tls: 'hidden',
+  tls_advice: "give work your driver's option ssl, such as ssl: true or ssl: { ca }, or ssl: false if it has none",
+};
+
 const supported = [
   'ca',
   'cert',

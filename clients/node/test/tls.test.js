@@ -3,9 +3,11 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
+import { createServer } from 'node:tls';
 import { enqueue, migrate, topic, transaction, work } from 'postrider';
 
 const { DATABASE_URL: databaseUrl, CERTIFICATE_URL: certificateUrl } = process.env;
@@ -124,6 +126,38 @@ test('if the driver is hidden, the URL means what it does in pg', { skip: isMysq
     }
     await run({ ...hidden, databaseUrl: `${databaseUrl}?sslmode=require`, ssl: { rejectUnauthorized: false } });
   }
+});
+
+test('a hidden driver needs a choice, unless the server is on this machine', { skip: isMysql }, async (t) => {
+  const { Kysely, PostgresDialect } = await import('kysely');
+  const db = new Kysely({ dialect: new PostgresDialect({ pool: verifying }) });
+  const sql = (await import('postgres3')).default(databaseUrl, { ssl: { ca } });
+  t.after(() => sql.end());
+  const remote = `${databaseUrl.replace('127.0.0.1', 'server.example')}?hostaddr=127.0.0.1`;
+  const ofPostgres3 = (body) => sql.begin(body);
+  for (const hidden of [(body) => db.transaction().execute(body), ofPostgres3]) {
+    await assert.rejects(run({ transaction: hidden, databaseUrl: remote }), /log in to server.example without verifying it: .*ssl: \{ ca \}, or ssl: false/);
+    for (const ssl of [{ ca }, false]) await run({ transaction: hidden, databaseUrl: remote, ssl });
+    await run({ transaction: hidden, databaseUrl: `${remote}&sslmode=verify-full&sslrootcert=${files.CA}` });
+    await run({ transaction: hidden });
+  }
+  await run({ transaction: ofPostgres3, databaseUrl: `${remote}&sslmode=require` }); // it is not pg, which would verify
+  await run({ databaseUrl: remote });
+});
+
+test("a certificate's file or a direct negotiation verifies the server, as in pg", { skip: isMysql }, async (t) => {
+  const withoutTx = { name: undefined, topics: undefined, handler: undefined, transaction: undefined, handlers: [topic('tls').handleWithoutTx('tls', () => {})] };
+  for (const query of [`sslrootcert=${files.OtherCA}`, `sslcert=${files.ClientCert}&sslkey=${files.ClientKey}`]) {
+    await assert.rejects(run({ ...withoutTx, databaseUrl: `${databaseUrl}?${query}` }), /unknown authority/);
+  }
+  await run({ ...withoutTx, databaseUrl: `${databaseUrl}?sslrootcert=${files.CA}` });
+  // PostgreSQL negotiates like this only from version 17.
+  const identity = { cert: readFileSync(files.ServerCert), key: readFileSync(files.ServerKey) };
+  const server = createServer({ ...identity, ALPNProtocols: ['postgresql'] }, (socket) => socket.destroy()).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const direct = `postgres://shop@127.0.0.1:${server.address().port}/shop?sslnegotiation=direct`;
+  await assert.rejects(run({ ...withoutTx, databaseUrl: direct }), /unknown authority/);
 });
 
 test("the relay trusts Node's CAs", { skip: isMysql }, () => {

@@ -1,50 +1,42 @@
-"""Refuses a worker whose pool verifies the database server, while the relay's URL says nothing about TLS."""
+"""Finds out whether the application's pool verifies the database server. The relay compares that with its URL."""
 
 import inspect
-import os
-import re
 import ssl
 import sys
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import parse_qsl, urlsplit
 
 from ._drivers import is_instance
-from ._pools import django_connection_behind, pool_behind
+from ._pools import django_connection_behind, is_psycopg_pool, source_of
+
+type DriverTLS = Literal["hidden", "verifies"] | None
 
 _VERIFYING_MODES = ("verify-ca", "verify-full", "verify_ca", "verify_identity")
-# A parameter that chooses how the relay protects its connection, or a socket. A certificate alone chooses nothing.
-_HAS_CHOSEN = re.compile(
-    r"[?&](ssl|tls)(?![-_]?(rootcert|cert|key))|[?&]\w*socket=|([?&]host=|@)(/|%2F)", re.IGNORECASE
-)
 
 
-def check(transaction: Any, database_url: str) -> None:
-    """The relay cannot take the settings over, because an SSLContext does not reveal all of them."""
-    is_postgres = database_url.startswith("postgres")
-    if _HAS_CHOSEN.search(database_url) or (is_postgres and os.environ.get("PGSSLMODE")):
-        return
-    if _verifies(_driver_arguments(transaction)):
-        verify, skip = "ssl-mode=VERIFY_IDENTITY&ssl-ca=FILE", "ssl-mode=REQUIRED"
-        if is_postgres:
-            verify, skip = "sslmode=verify-full&sslrootcert=FILE", "sslmode=require"
-        raise TypeError(
-            "the connections of `transaction` verify the database server, but the relay would not: "
-            f"add {verify} to database_url, or {skip} to accept any certificate"
-        )
+def of(transaction: Any) -> DriverTLS:
+    """Return the protocol's `driver_tls`. The settings cannot be passed on, because an SSLContext hides some."""
+    arguments = _driver_arguments(transaction)
+    if arguments is None:
+        return "hidden"
+    return "verifies" if _verifies(arguments) else None
 
 
-def _driver_arguments(transaction: Any) -> Mapping[str, Any]:
+def _driver_arguments(transaction: Any) -> Mapping[str, Any] | None:
+    """Return None if a function of the application hides them."""
     if connection := django_connection_behind(transaction):
         return dict(connection.settings_dict["OPTIONS"])
-    pool: Any = getattr(pool_behind(transaction), "identity", None)
+    pool = source_of(transaction)
     if is_instance(pool, "sqlalchemy.pool", "Pool") and inspect.isfunction(pool._creator):
-        return dict(inspect.getclosurevars(pool._creator).nonlocals.get("cparams", {}))  # of create_engine
-    if isinstance(conninfo := getattr(pool, "conninfo", None), str):  # psycopg's; both can also be functions
-        arguments = pool.kwargs if isinstance(pool.kwargs, Mapping) else {}
-        return {**sys.modules["psycopg.conninfo"].conninfo_to_dict(conninfo), **arguments}
-    dsn = next(iter(getattr(pool, "_connect_args", ())), None) or ""  # asyncpg's
-    return {**dict(parse_qsl(urlsplit(dsn).query)), **getattr(pool, "_connect_kwargs", {})}
+        arguments = inspect.getclosurevars(pool._creator).nonlocals.get("cparams")  # of create_engine
+        return None if arguments is None else dict(arguments)
+    if is_psycopg_pool(pool) and isinstance(pool.conninfo, str) and not callable(pool.kwargs):
+        return {**sys.modules["psycopg.conninfo"].conninfo_to_dict(pool.conninfo), **(pool.kwargs or {})}
+    if is_instance(pool, "asyncpg", "Pool"):
+        dsn = next(iter(pool._connect_args), None) or ""
+        return {**dict(parse_qsl(urlsplit(dsn).query)), **pool._connect_kwargs}
+    return None
 
 
 def _verifies(arguments: Mapping[str, Any]) -> bool:
@@ -54,5 +46,6 @@ def _verifies(arguments: Mapping[str, Any]) -> bool:
     if isinstance(option, Mapping):  # MySQL's drivers
         return bool(option.get("ca"))
     mode = arguments.get("sslmode") or arguments.get("ssl_mode") or option
-    has_ca = bool(arguments.get("ssl_ca") or (mode == "require" and arguments.get("sslrootcert")))
+    root = arguments.get("sslrootcert")
+    has_ca = bool(arguments.get("ssl_ca") or (mode == "require" and root) or root == "system")
     return has_ca or mode is True or str(mode).lower() in _VERIFYING_MODES

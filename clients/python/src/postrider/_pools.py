@@ -23,10 +23,15 @@ def pool_behind(transaction: Any, if_hidden: Pool | None = None) -> Pool | None:
     """Return None if the pool has no limit, and `if_hidden` if a function of the application hides it."""
     if connection := django_connection_behind(transaction):
         return _pool_of(connection.pool) if getattr(connection, "pool", None) else None
+    pool = _pool_of(source_of(transaction))
+    return if_hidden if pool is _HIDDEN else pool
+
+
+def source_of(transaction: Any) -> Any:
+    """Return the object that lends the connections, as far as it can be followed. Usually that is a pool."""
     if isinstance(transaction, partial):
         transaction = transaction.func
-    pool = _pool_of(getattr(transaction, "__self__", transaction))
-    return if_hidden if pool is _HIDDEN else pool
+    return _unwrap(getattr(transaction, "__self__", transaction))
 
 
 def hidden_pool(database_url: str, size: int) -> Pool:
@@ -54,18 +59,26 @@ def discard_idle(pool: Any) -> Any:
     return method() if method else None
 
 
-def _pool_of(owner: Any) -> Pool | None:
+def is_psycopg_pool(pool: Any) -> bool:
+    return any(is_instance(pool, "psycopg_pool", name) for name in ("ConnectionPool", "AsyncConnectionPool"))
+
+
+def _unwrap(owner: Any) -> Any:
     if is_instance(owner, "sqlalchemy.orm", "scoped_session"):
         db: Any = getattr(owner.session_factory, "kw", {}).get("db")
         if is_instance(db, "flask_sqlalchemy", "SQLAlchemy"):  # its sessions have no bind
-            return _pool_of(db.engines.get(None))
-        return _pool_of(owner.session_factory)
+            return _unwrap(db.engines.get(None))
+        return _unwrap(owner.session_factory)
     if is_instance(owner, "sqlalchemy.orm", "sessionmaker"):
-        return _pool_of(owner.kw.get("bind"))
+        return _unwrap(owner.kw.get("bind"))
     if is_instance(owner, "sqlalchemy.ext.asyncio", "async_sessionmaker"):
-        return _pool_of(owner.kw.get("bind"))
+        return _unwrap(owner.kw.get("bind"))
     if is_instance(owner, "sqlalchemy", "Engine") or is_instance(owner, "sqlalchemy.ext.asyncio", "AsyncEngine"):
-        return _pool_of(owner.pool)
+        return _unwrap(owner.pool)
+    return owner
+
+
+def _pool_of(owner: Any) -> Pool | None:
     size = _size(owner)
     if size is None:
         return _HIDDEN
@@ -74,7 +87,7 @@ def _pool_of(owner: Any) -> Pool | None:
 
 def _size(pool: Any) -> int | None:
     """Return 0 for a pool without a limit, and None for an unknown object."""
-    if is_instance(pool, "psycopg_pool", "ConnectionPool") or is_instance(pool, "psycopg_pool", "AsyncConnectionPool"):
+    if is_psycopg_pool(pool):
         return int(pool.max_size)  # 0 in a null pool without a limit
     if is_instance(pool, "asyncpg", "Pool"):
         return int(pool.get_max_size())
