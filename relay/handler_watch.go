@@ -29,6 +29,9 @@ func (r *route) watchHandler(ctx context.Context) {
 		}
 		r.reviewCalls(time.Now())
 		report := r.pool.admission.Review()
+		if r.isBlocked() { // that is why its calls wait, and the publisher has logged it
+			continue
+		}
 		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= incident.RemindEvery {
 			warnedOfWait = time.Now()
 			r.warnOfWait(report)

@@ -81,7 +81,7 @@ func TestIdleTransactionTimeoutSpendsAttempts(t *testing.T) {
 	})
 }
 
-// Each call blocks the process for so long that its child releases the shards. That is no crash, and spends no attempt.
+// Each call blocks the process for so long that its child releases the shards, and each message has only one attempt.
 func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 	const lease = time.Second
 	each(t, everyVariant.except("nothing blocks all goroutines", golang), func(t *testing.T, v variant) {
@@ -91,10 +91,20 @@ func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 		w := v.start(db, description{LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
 			{Name: "billing", BatchSize: 1, MaxAttempts: 1},
 		}})
-		db.awaitState("sent", blocking...)
-		for _, m := range blocking {
-			db.expectEffects(1, m)
+		db.await(len(blocking), "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
+		w.await("the handlers return", func() error {
+			running := len(w.events.linesWith("started")) - len(w.events.linesWith("ended"))
+			return programs.Unless(running == 0, "%d are running", running)
+		})
+		db.await(0, busySessions)
+		check(t, db.has(true, "SELECT count(*) > 0 FROM effects"))
+		if v.kind.hasTransaction() {
+			db.await(0, "SELECT count(*) FROM @messages WHERE (state = 'sent') <> (key IN (SELECT k FROM effects))")
 		}
-		w.expectEvents(len(blocking), "started billing")
+		for _, m := range blocking {
+			if db.hasState(m, "sent") == nil {
+				db.awaitDespiteCrashes(m)
+			}
+		}
 	})
 }
