@@ -29,6 +29,7 @@ export const codes = {
   deadlock: 1213,
   cannotPrepare: 1295,
   noSavepoint: 1305,
+  outOfRange: 1690,
   mariadbCheckFailed: 4025,
 };
 
@@ -164,14 +165,33 @@ function preparable(sql: string, params: Params): [sql: string, ...params: Param
 // The last call in each transaction of Prisma. Two guards at once would release each other's savepoint.
 const lastCall = new WeakMap<object, Promise<unknown>>();
 
+// With Prisma, a query of the application can come between guard and statement, and end the transaction by a deadlock.
+// So the statement needs its own proof. MySQL has no @@in_transaction, but counts the session's rollbacks. Each user may
+// read that, also if the Performance Schema is off. Each server runs only one of the comments.
+const rollbacks =
+  "(SELECT VARIABLE_VALUE FROM performance_schema.session_status WHERE VARIABLE_NAME = 'Handler_rollback')";
+const countRollbacks = `SET @postrider_rollbacks = /*!80000 ${rollbacks} + */ 0`;
+const isUndisturbed = `/*!80000 @postrider_rollbacks = ${rollbacks} */ /*M! @@in_transaction */`;
+/** It overflows instead of being false, with which an UPDATE or a DELETE would silently do nothing. */
+const prismaProof = `(~0 + ((${isUndisturbed}) IS NOT TRUE)) > 0`;
+
+/** Only a query of the application that fails meanwhile causes another try. */
+const maxTries = 100;
+
 // Prisma itself refuses a statement after it has ended the transaction. The guard finds an end by the server.
 function prisma(db: Prisma): MysqlDriver {
-  async function send(before: string[], sql: string, params: Params = []): Promise<unknown> {
+  async function send(before: string[], sql: string, params: Params = [], tries = 1): Promise<unknown> {
+    const hasProof = sql.includes(prismaProof);
     try {
+      if (hasProof) await db.$executeRawUnsafe(countRollbacks);
       for (const step of before) await db.$executeRawUnsafe(step);
       const statement = preparable(sql, params);
-      return await (sql.includes('SELECT') ? db.$queryRawUnsafe(...statement) : db.$executeRawUnsafe(...statement));
+      const isQuery = !hasProof && sql.includes('SELECT');
+      return await (isQuery ? db.$queryRawUnsafe(...statement) : db.$executeRawUnsafe(...statement));
     } catch (cause) {
+      // The count includes a query that has failed alone, as for a duplicate key. The guard tells which it was.
+      if (hasProof && errorCode(cause) === codes.outOfRange && tries < maxTries)
+        return send(before, sql, params, tries + 1);
       if (errorCode(cause) !== codes.cannotPrepare) throw cause;
       throw new TypeError(
         'postrider: MySQL cannot prepare a SAVEPOINT: use new PrismaMariaDb(settings, { useTextProtocol: true })',
@@ -186,5 +206,11 @@ function prisma(db: Prisma): MysqlDriver {
       lastCall.set(db, call);
       return call;
     };
-  return { run: inTurn([]), guarded: inTurn(guard), proof: 'TRUE', isOutside: async () => has(db.$connect), scope: db };
+  return {
+    run: inTurn([]),
+    guarded: inTurn(guard),
+    proof: prismaProof,
+    isOutside: async () => has(db.$connect),
+    scope: db,
+  };
 }

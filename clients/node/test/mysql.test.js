@@ -116,6 +116,47 @@ for (const { name, d, admin } of connected) {
       assert.deepEqual([await count("postrider_outbox WHERE topic = 'never'"), await count("postrider_inbox WHERE consumer = 'never'")], [0, 0]);
     });
 
+    // The other drivers let nothing come between the guard and the statement.
+    if (name.startsWith('prisma')) {
+      /** Returns a transaction in which the application's queries come just before the first statement that starts with `verb`. */
+      function disturbed(tx, verb, queries) {
+        async function execute(sql, ...params) {
+          if (sql.startsWith(verb)) for (const query of queries.splice(0)) await query().catch(() => {});
+          return tx.$executeRawUnsafe(sql, ...params);
+        }
+        return { _activeProvider: 'mysql', $queryRawUnsafe: (...statement) => tx.$queryRawUnsafe(...statement), $executeRawUnsafe: execute };
+      }
+      const table = `seats_${name.replace('-', '_')}`;
+
+      test('a deadlock of a query beside enqueue leaves no message', async () => {
+        await root.db.query(`CREATE TABLE ${table} (id INT PRIMARY KEY, n INT) SELECT bucket AS id, 0 AS n FROM postrider_key_lock ORDER BY 1 LIMIT 50`);
+        const [[{ low, high }]] = await root.db.query(`SELECT min(id) AS low, max(id) AS high FROM ${table}`);
+        const update = (where) => `UPDATE ${table} SET n = n + 1 WHERE ${where}`;
+        // The server rolls back the transaction that has changed less.
+        await rollBack(root, async (other) => {
+          await other.query(update(`id > ${low}`));
+          await admin.transaction(async (tx) => {
+            await admin.sql(tx, update(`id = ${low}`));
+            const waiting = other.query(update(`id = ${low}`));
+            const deadlock = () => Promise.all([admin.sql(tx, update(`id = ${high}`)), waiting]);
+            // A further query leaves no trace of the error.
+            await assert.rejects(enqueue(disturbed(tx, 'INSERT', [deadlock, async () => admin.sql(tx, update('FALSE'))]), never), refused);
+            await waiting;
+          });
+        });
+        assert.equal(await count("postrider_outbox WHERE topic = 'never'"), 0);
+      });
+
+      test('a query that fails alone beside a call changes nothing', () => rollBack(admin, async (tx) => {
+        const duplicate = async () => admin.sql(tx, 'INSERT INTO postrider_meta SELECT * FROM postrider_meta');
+        const timer = { ...never, key: 'disturbed', notBefore: new Date(0) };
+        await enqueue(disturbed(tx, 'INSERT', [duplicate]), never);
+        await schedule(tx, timer);
+        assert.deepEqual([await cancel(disturbed(tx, 'DELETE', [duplicate]), timer), await cancel(tx, timer)], [true, false]);
+        assert.equal((await uncommitted(tx)).length, 1);
+      }));
+    }
+
     test('locks the same rows as Go, until the end', async () => {
       const free = () => Promise.all(Object.entries(given.buckets).map(([table, n]) => count(`${table} WHERE bucket = ${n} FOR UPDATE SKIP LOCKED`)));
       await rollBack(d, async (tx) => {
