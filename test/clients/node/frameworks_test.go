@@ -26,13 +26,40 @@ func TestTheGuideForNestJS(t *testing.T) {
 	scripts := codeBlocks(t, "nestjs.md", "sh")
 	migrate, build, run := scripts[1], scripts[2], "exec "+scripts[3]
 	app := newWebApp(t, "nest", "nestjs.md")
+	app.write(t, "src/reorder.ts", reorder)
 	shell(t, app.dir, migrate, app.env...)
 	shell(t, app.dir, build)
 
 	t.Run("a backlog survives failures and a kill", func(t *testing.T) { app.checkBacklog(t, run) })
 	const endedBySignal = -1 // NestJS sends the signal again after its hooks
 	t.Run("SIGTERM lets a handler finish", func(t *testing.T) { app.checkStop(t, run, endedBySignal) })
+	t.Run("a handler that places an order and fails twice places one", func(t *testing.T) {
+		server := app.start(t, "exec node dist/reorder.js")
+		app.exec(t, `SELECT postrider.enqueue_message('reorders', '{}')`)
+		app.await(t, `SELECT FROM postrider.inbox WHERE consumer = 'reorder'`)
+		app.await(t, `SELECT FROM invoices WHERE order_id = 'again'`)
+		server.Terminate()
+		var rows int
+		const count = `SELECT count(*) FROM (TABLE orders UNION ALL TABLE invoices) AS r WHERE id = 'again'`
+		if err := app.db.QueryRow(t.Context(), count).Scan(&rows); err != nil || rows != 2 {
+			t.Errorf("%d orders and invoices, want one of each: %v", rows, err)
+		}
+	})
 }
+
+// reorder runs the guide's application, and a further handler that calls its controller.
+const reorder = `import './main.js';
+	import { topic, work } from 'postrider';
+	import type { EntityManager } from 'typeorm';
+	import { getDataSourceByName, runInTransaction } from 'typeorm-transactional';
+	import { OrdersController } from './shop.js';
+
+	const db = getDataSourceByName('default')!;
+	const handler = topic('reorders').handle('reorder', async (_tx: EntityManager, { attempt }) => {
+		await new OrdersController(db).place({ id: 'again', cents: 1 });
+		if (attempt < 3) throw new Error('not yet');
+	}, { backoff: { initialSeconds: 0.001 } });
+	await work({ databaseUrl: process.env.DATABASE_URL, transaction: (run) => runInTransaction(() => run(db.manager)), handlers: [handler] });`
 
 func TestTheGuideForNuxt(t *testing.T) {
 	testsize.Matrix(t)
