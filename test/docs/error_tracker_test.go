@@ -34,6 +34,9 @@ func report(ctx context.Context, _ []outbox.Message, next func(context.Context) 
 	if err != nil && outbox.SnoozeDelay(err) == 0 && !outbox.IsUnsent(err) {
 		hub.CaptureException(err)
 	}
+	if failure := inbox.AttemptOf(ctx).Failure; err == nil && failure != nil { // a give-up function has succeeded
+		hub.CaptureMessage("given up: " + failure.Error)
+	}
 	return err
 }
 
@@ -109,8 +112,13 @@ func TestEveryFailedCallReachesSentry(t *testing.T) {
 		}
 		return errors.New("no seat")
 	}
-	seats := postrider.NewTopic[string]("seats")
+	giveUp := func(ctx context.Context, _ pgx.Tx, _ postrider.Received[string]) error {
+		sentry.GetHubFromContext(ctx).Scope().SetTag("call", "given up")
+		return nil
+	}
+	seats, returns := postrider.NewTopic[string]("seats"), postrider.NewTopic[string]("returns")
 	once := postrider.HandlerOptions{MaxAttempts: 1, Timeout: 500 * time.Millisecond}
+	patient := postrider.HandlerOptions{MaxAttempts: 1}
 	worker, err := postrider.NewWorker(pool, postrider.Options{
 		Logger: slog.New(slog.DiscardHandler), Middleware: reporting.Middleware, BatchMiddleware: reporting.BatchMiddleware,
 	},
@@ -123,10 +131,19 @@ func TestEveryFailedCallReachesSentry(t *testing.T) {
 		seats.HandleBatch("batch", func(ctx context.Context, tx pgx.Tx, ms []postrider.Received[string]) error {
 			return fail(ctx, tx, "batch", ms[0])
 		}, once, postrider.HandlerOptions{BatchSize: 1}),
+		returns.Handle("lenient", func(ctx context.Context, tx pgx.Tx, m postrider.Received[string]) error {
+			return fail(ctx, tx, "lenient", m)
+		}, patient),
+		returns.GiveUp("lenient", giveUp),
+		returns.HandleBatch("lenient-batch", func(ctx context.Context, tx pgx.Tx, ms []postrider.Received[string]) error {
+			return fail(ctx, tx, "lenient", ms[0])
+		}, patient, postrider.HandlerOptions{BatchSize: 1}),
+		returns.GiveUp("lenient-batch", giveUp),
 	)
 	check(err)
 
-	var want []string
+	check(pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error { return returns.Enqueue(ctx, tx, "k", "error") }))
+	want := []string{"lenient k", "lenient k", "given up", "given up"}
 	causes := append([]string{"snooze", "timeout", "panic", "commit"}, slices.Repeat([]string{"error"}, 9)...)
 	for i, cause := range causes {
 		key := fmt.Sprint(cause, i)
@@ -137,15 +154,16 @@ func TestEveryFailedCallReachesSentry(t *testing.T) {
 	}
 	ended := make(chan error)
 	go func() { ended <- worker.Run(ctx) }()
-	programs.Eventually(t, "each message has failed or is snoozed", nil, func() error {
-		var n uint64
+	programs.Eventually(t, "each message has failed, is snoozed or is given up", nil, func() error {
+		var n, givenUp uint64
 		for _, route := range worker.Stats().Routes {
-			n += route.Failed + route.Retried
+			if strings.HasPrefix(route.Name, "lenient") {
+				givenUp += route.Sent
+			} else {
+				n += route.Failed + route.Retried
+			}
 		}
-		if n < uint64(3*len(causes)) {
-			return fmt.Errorf("%d have", n)
-		}
-		return nil
+		return programs.Unless(n >= uint64(3*len(causes)) && givenUp == 2, "%d have, and %d are given up", n, givenUp)
 	})
 	stop()
 	check(<-ended)

@@ -39,6 +39,7 @@ func (s *sentry) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 			Tags      map[string]string
 			Exception struct{ Values []struct{ Type string } }
 			Logentry  struct{ Formatted string }
+			Message   string
 		}
 		if err := json.Unmarshal([]byte(line), &event); err != nil {
 			s.t.Errorf("%v in %s", err, line)
@@ -46,13 +47,15 @@ func (s *sentry) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 		// A busy machine can make a cancelled call so slow that it is also logged as abandoned.
 		if causes, logged := event.Exception.Values, event.Logentry.Formatted; len(causes) > 0 {
 			s.reports = append(s.reports, event.Tags["handler"]+" "+event.Tags["call"]+" "+causes[len(causes)-1].Type)
+		} else if event.Message != "" {
+			s.reports = append(s.reports, event.Tags["handler"]+" "+event.Tags["call"]+" "+event.Message)
 		} else if strings.HasPrefix(logged, "handler failed") && !strings.Contains(logged, "abandoned") {
 			s.reports = append(s.reports, logged)
 		}
 	}
 }
 
-// With the guide's recipe, Sentry gets each failed call once, with the tag that this call has set, and no snooze.
+// With the guide's recipe, Sentry gets each failed call and each give-up once, with the tag of that call, and no snooze.
 func TestTheRecipeForSentry(t *testing.T) {
 	t.Parallel()
 	const tasks = `TASKS = {"default": {"BACKEND": "postrider.django.TaskBackend", "OPTIONS": {"max_attempts": 1}}}` + "\n"

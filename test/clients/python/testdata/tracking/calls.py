@@ -16,7 +16,8 @@ import postrider.aio
 
 URL = os.environ["DATABASE_URL"]
 PATIENCE = int(os.environ["PATIENCE_SECONDS"])
-COUNTS = {"plain": 12, "commit": 3, "slow": 2, "mail": 12, "batch": 2, "snooze": 3}  # above the limit of the log
+# Above the limit of the log.
+COUNTS = {"plain": 12, "commit": 3, "slow": 2, "mail": 12, "batch": 2, "snooze": 3, "lenient": 1}
 DUPLICATE = "INSERT INTO checked_at_commit VALUES (1), (1)"
 
 sentry_sdk.set_tag("call", "none")  # creates a scope that all calls inherit
@@ -66,6 +67,15 @@ def batch(tx, messages):
     raise KeyError("price")
 
 
+def lenient(tx, message):
+    tag("lenient", "ValueError")
+    raise ValueError("declined")
+
+
+def give_up(tx, message):
+    tag("lenient", f"given up: {message.failure.error}")
+
+
 def snooze(tx, message):
     raise postrider.Snooze(3600)
 
@@ -98,6 +108,14 @@ async def batch_async(tx, messages):
     batch(tx, messages)
 
 
+async def lenient_async(tx, message):
+    lenient(tx, message)
+
+
+async def give_up_async(tx, message):
+    give_up(tx, message)
+
+
 async def snooze_async(tx, message):
     snooze(tx, message)
 
@@ -108,6 +126,7 @@ def declare(suffix=""):
             "mail": topic.handle_without_tx,
             "batch": topic.handle_batch,
             "slow": partial(topic.handle, timeout=0.1),
+            "lenient": partial(topic.handle, give_up=globals()["give_up" + suffix]),
         }
         yield kind.get(name, topic.handle)(name, max_attempts=1)(globals()[name + suffix])
 
