@@ -4,7 +4,8 @@ import type { Options, Transaction } from './drivers.js';
 import { survived } from './errors.js';
 import { isInboxRetention } from './handler-options.js';
 import { column, refuse, uuid } from './message.js';
-import { tracked, tracking } from './unfinished.js';
+import { isPrisma, timeoutHarm } from './prisma.js';
+import { isTracked, tracked, tracking } from './unfinished.js';
 
 // The transactions in which a handler runs. Two at once would roll back each other's savepoint.
 const busy = new Set<unknown>();
@@ -17,6 +18,8 @@ const busy = new Set<unknown>();
  * if you catch the error and commit. In one transaction, only one call may run at a time.
  *
  * While another consumer holds the message, the call waits 10 seconds and then throws.
+ *
+ * With Prisma, get `tx` from `transaction(prisma, run)`.
  */
 export function once<Tx extends Transaction, M extends { id: string }>(
   tx: Tx,
@@ -30,6 +33,13 @@ export function once<Tx extends Transaction, M extends { id: string }>(
       refuse('once has no option giveUp, because only a worker gives messages up: run the handler with work');
     if (options && 'cron' in options)
       refuse('once has no option cron, because only a worker enqueues runs: run the handler with work');
+    // The timeout of a transaction that has already begun cannot be seen.
+    if (isPrisma(tx) && !isTracked(tx)) {
+      await databaseOf(tx, options).open('once'); // a missing transaction is the greater mistake
+      refuse(
+        `once: ${timeoutHarm}: import { transaction } from 'postrider', and replace prisma.$transaction(run) with transaction(prisma, run)`,
+      );
+    }
     const fresh = await onceEach(tx, nameOf(consumer), [uuid(message?.id)], () => handler(tx, message), options);
     return fresh.length > 0;
   }

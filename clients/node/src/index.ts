@@ -13,6 +13,7 @@ export { PermanentError, Snooze, UnavailableError } from './outcomes.js';
 export type { WorkOptions } from './work-options.js';
 export type { GivenUp, Handler, Received } from './typed-handler.js';
 export type { HandlerCall, Middleware } from './middleware.js';
+export type { LogRecord } from './log.js';
 export type { Run } from './cron.js';
 export type { HandlerOptions } from './handler-options.js';
 export type { Transaction } from './drivers.js';

@@ -50,7 +50,6 @@ export class Loan {
   /** Rejects each unfinished query. */
   private readonly unfinished = new Set<(error: unknown) => void>();
   private onFinished?: () => void;
-  private lostWork = false;
 
   constructor(
     readonly pool: object,
@@ -74,14 +73,13 @@ export class Loan {
   }
 
   /**
-   * Waits for the queries that the borrower has left unfinished. Returns false if one fails, or leads to another.
-   * Those never settle: nothing awaits them, so a rejection would end the process.
+   * Waits for the queries that the borrower has left unfinished. One that fails or follows from them
+   * never settles: nothing awaits it, so a rejection would end the process.
    */
-  async finishOrphans(): Promise<boolean> {
+  async finishOrphans(): Promise<void> {
     this.state = 'orphaned';
     await this.idle();
     await this.connection.query('SELECT 1').catch(ignore); // meanwhile their callers continue
-    return !this.lostWork;
   }
 
   end(): void {
@@ -128,10 +126,7 @@ export class Loan {
 
   private run(name: string, method: Method, args: unknown[]): unknown {
     if (this.state === 'ended') return Promise.reject(noTransaction(name));
-    if (this.state === 'orphaned') {
-      this.lostWork = true;
-      return new Promise(ignore);
-    }
+    if (this.state === 'orphaned') return new Promise(ignore);
     if (this.guarded && isCommit(args[0])) return Promise.reject(endRefused('commit'));
     const result = method.apply(this.connection, args) as PromiseLike<unknown> | undefined;
     return typeof result?.then === 'function' ? this.track(result) : result;
@@ -144,8 +139,7 @@ export class Loan {
         if (!this.isBusy) this.onFinished?.();
       };
       const fail = (error: unknown): void => {
-        if (this.state === 'orphaned') this.lostWork = true;
-        else reject(error);
+        if (this.state !== 'orphaned') reject(error);
         finish();
       };
       this.unfinished.add(fail);

@@ -3,7 +3,7 @@
 import { clearTimeout, setTimeout } from './timers.js';
 
 export interface LogRecord {
-  level: string;
+  level: 'debug' | 'info' | 'warn' | 'error';
   message: string;
   fields: Record<string, unknown>;
 }

@@ -209,15 +209,14 @@ async function claim(driver: MysqlDriver, { consumer, ids }: Records): Promise<C
   await driver.run('SAVEPOINT postrider_claim');
   return {
     ids: new Set(fresh),
-    async state(connection) {
-      const own = mysqlDriverOf(connection) ?? driver;
+    async state() {
       try {
-        await own.run('RELEASE SAVEPOINT postrider_claim');
+        await driver.run('RELEASE SAVEPOINT postrider_claim');
         return 'open';
       } catch (error) {
         if (errorCode(error) !== codes.noSavepoint) throw error;
       }
-      const rows = (await own.run(
+      const rows = (await driver.run(
         'SELECT 1 FROM postrider_inbox WHERE consumer = FROM_BASE64(?) AND id = UNHEX(?)',
         record,
       )) as unknown[];

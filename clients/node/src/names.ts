@@ -2,29 +2,30 @@
 
 import { withoutLogin } from './database-url.js';
 import type { Log } from './log.js';
+import { refuse } from './message.js';
 import { sameName } from './runners.js';
 import type { Checked } from './work-options.js';
 
-const inUse = new Map<string, number>();
+const inUse = new Set<{ route: string; source: string }>();
 
-/** Warns of each name that is in use. Returns a function that undoes the registration. */
+/**
+ * Refuses a name that a handler with other code is using. The same code may be a second worker for one handler, which
+ * is right, or a wrapper around different functions. Returns a function that undoes the registration.
+ */
 export function registerNames({ databaseUrl, schema, handlers }: Checked, log: Log): () => void {
   const database = withoutLogin(databaseUrl);
-  const keys = handlers.map(({ start: { name } }) => {
-    const key = JSON.stringify([database, schema || 'postrider', name]);
-    const users = inUse.get(key) ?? 0;
-    if (users > 0) {
+  const uses = handlers.map(({ runner: { name, source } }) => {
+    const route = JSON.stringify([database, schema || 'postrider', name]);
+    const twin = inUse.values().find((other) => other.route === route);
+    if (twin && twin.source !== source) refuse(`${sameName(name)}, or stop the worker of the first`);
+    if (twin) {
       const fields = { route: name, problem: sameName(name) };
       log({ level: 'warn', message: 'another worker of this process has a handler with the same name', fields });
     }
-    inUse.set(key, users + 1);
-    return key;
+    return { route, source };
   });
+  for (const use of uses) inUse.add(use);
   return () => {
-    for (const key of keys) {
-      const users = (inUse.get(key) ?? 1) - 1;
-      if (users > 0) inUse.set(key, users);
-      else inUse.delete(key);
-    }
+    for (const use of uses) inUse.delete(use);
   };
 }

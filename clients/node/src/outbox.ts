@@ -1,5 +1,6 @@
 import { databaseOf } from './database.js';
 import { type Options, schemaOf, type Transaction } from './drivers.js';
+import { checkNames } from './handler-options.js';
 import { checkSizes } from './limits.js';
 import {
   aboutItem,
@@ -65,11 +66,13 @@ async function lock(tx: Transaction, keys: readonly Key[], options?: Options): P
 
 /**
  * For tests: returns the messages that this transaction has enqueued. Those of one key are in their order.
- * On MySQL it also returns committed messages that no relay has seen yet.
+ * With `committed`, it also returns those of committed transactions, which needs SELECT on the message tables.
+ * On MySQL it always does, as far as no relay has seen them yet.
  */
-export async function enqueued(tx: Transaction, options?: Options): Promise<Message[]> {
+export async function enqueued(tx: Transaction, options?: Options & { committed?: boolean }): Promise<Message[]> {
+  checkNames('enqueued', options ?? {}, ['committed', 'schema']);
   const open = await databaseOf(tx, options).open('enqueued');
-  return (await open.enqueued()).map(fromRow);
+  return (await open.enqueued(options?.committed)).map(fromRow);
 }
 
 /**

@@ -1,9 +1,10 @@
-// Transactions on the pools of pg and mysql2, which have no helper of their own.
+// Transactions on the pools of pg and mysql2, which have no helper of their own, and on Prisma, whose helper has a timeout.
 
 import { has } from './drivers.js';
 import { failedToConnect } from './errors.js';
 import { type Connection, Loan } from './loan.js';
 import { refuse } from './message.js';
+import { isPrismaClient, type PrismaClient, unlimited } from './prisma.js';
 import { nextTurn, tracking } from './unfinished.js';
 
 // TypeScript infers from overloads by position, so this repeats both of pg's.
@@ -21,13 +22,31 @@ export const onLoan = new WeakMap<object, (loan: Loan) => void>();
  * It also waits for `lockKeys` and `once`, but sees only calls on the `tx` that it gave to `work`. The function `once`
  * and a handler's transaction wait in the same way.
  */
-export async function transaction<Tx, T>(pool: Pool<Tx>, work: (tx: Tx) => PromiseLike<T>): Promise<T> {
+export function transaction<Tx, T>(pool: Pool<Tx>, work: (tx: Tx) => PromiseLike<T>): Promise<T>;
+/** Runs `work` in a transaction of Prisma without its timeout, as `once` requires. It waits for calls in the same way. */
+export function transaction<Tx, T>(
+  prisma: PrismaClient<Tx>,
+  work: (tx: Tx) => PromiseLike<T>,
+  options?: { isolationLevel?: string; maxWait?: number },
+): Promise<T>;
+export function transaction<T>(db: object, work: (tx: unknown) => PromiseLike<T>, options?: object): Promise<T> {
+  if (!isPrismaClient(db)) return onPool(db, work);
+  const run = (tx: unknown): Promise<T> =>
+    tracking(tx, async (calls) => {
+      const value = await work(tx);
+      await calls.finish();
+      return value;
+    });
+  return db.$transaction(run, { ...unlimited, ...options, timeout: unlimited.timeout });
+}
+
+async function onPool<T>(pool: object, work: (tx: unknown) => PromiseLike<T>): Promise<T> {
   const loan = await borrow(pool);
   onLoan.get(work)?.(loan);
   try {
     await loan.connection.query('BEGIN');
     const result = await tracking(loan.tx, async (calls) => {
-      const value = await work(loan.tx as Tx);
+      const value = await work(loan.tx);
       await calls.finish();
       // A query that is not awaited can lead to a call.
       while (loan.isBusy) {
@@ -70,7 +89,7 @@ export async function borrow(pool: object): Promise<Loan> {
   const kind = poolKind(pool);
   if (!kind) {
     refuse(
-      "transaction takes a pool of pg or mysql2/promise: with another library, use that library's transaction function",
+      "transaction takes a pool of pg or mysql2/promise, or Prisma's client: with another library, use that library's transaction function",
     );
   }
   const p = pool as Shapes;

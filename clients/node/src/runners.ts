@@ -78,6 +78,7 @@ function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {
     options: s,
     givesUp: s.giveUp ? [everyEvent] : [],
     schedules: schedule ? [schedule] : [],
+    source: s.handler.toString(),
     run(tx, batch, call) {
       // Programs pass the message on to `enqueue`. So the attempt is not in it, and the failure is not enumerable.
       const { message, attempt, failure } = batch[0] as Incoming;

@@ -8,10 +8,12 @@ import type { Options, Transaction } from './drivers.js';
 import { type Event, ignores, noFunction, takes } from './events.js';
 import { checkNames } from './handler-options.js';
 import { onceEach, promised } from './inbox.js';
+import { loanOf } from './loan.js';
 import { safeLog } from './log.js';
 import { type Failure, type Incoming, refuse } from './message.js';
 import { checkMiddleware, type Middleware, surround } from './middleware.js';
 import { type Delivered, requestedBy, resultOf } from './outcomes.js';
+import { checkLikeWork } from './preflight.js';
 import { forgetClockTimes, Reader } from './reader.js';
 import { forgetRetries, Retries, type Stored } from './retries.js';
 import { type AnyHandler, runnersOf, sameName } from './runners.js';
@@ -19,8 +21,9 @@ import { clearTimeout, setTimeout } from './timers.js';
 import type { PgClient } from './topic.js';
 import { inTraceOfBatch } from './trace.js';
 import type { Runner } from './typed-handler.js';
+import { tracking, unawaitedQuery } from './unfinished.js';
 
-interface DrainOptions extends Options {
+export interface DrainOptions extends Options {
   /**
    * Also handles messages of committed transactions. It needs SELECT on the message tables. Always so on MySQL.
    * Without this option, `drain` warns if it finds only committed messages. With false, it does not.
@@ -56,6 +59,8 @@ const defaultTimeoutSeconds = 600;
  * After a snooze or an error, a message and its key wait for a call with a later `now`. After the last error, the next
  * call runs the give-up function. Messages that are given up count as handled, and ignored ones do not.
  *
+ * It refuses handlers with which `work` would not start. For that it asks the binary, if one is installed.
+ *
  * `drain` sees a handler's own options, and not the defaults of `work`. `timeoutSeconds` runs in real time: it fires
  * `signal`, and `drain` waits for the handler to return. The attempt then fails, unless a handler without a
  * transaction succeeds.
@@ -81,7 +86,11 @@ export async function drain(tx: Transaction, handlers: Drained<never>, given: Dr
   });
   const names = routes.map(({ schema, runner }) => `${schema ?? ''}/${runner.name}`);
   const twin = routes.find((_, i) => names.indexOf(names[i] as string) !== i);
-  if (twin) process.emitWarning(`postrider: ${sameName(twin.runner.name)}`);
+  if (twin) refuse(sameName(twin.runner.name));
+  for (const schema of readers.keys()) {
+    const runners = routes.filter((route) => route.schema === schema).map(({ runner }) => runner);
+    await checkLikeWork(runners, schema);
+  }
   // A reader tells follow-up messages from those of its first read, and must see them before the clock changes.
   const clocked = options.now ? [...readers.values()] : [];
   for (const reader of clocked) await reader.read();
@@ -282,7 +291,11 @@ class TestRoute {
     const cancel = (): void => call.cancel(new Error(`the handler took longer than ${seconds}s`));
     const timer = seconds < Infinity ? setTimeout(cancel, Math.min(1000 * seconds, maxTimerMs)) : undefined;
     try {
-      await promised(runner.run(tx, incoming, call));
+      await tracking(tx, async (calls) => {
+        await promised(runner.run(tx, incoming, call));
+        await calls.finishHandler();
+        if (loanOf(tx)?.isBusy) throw new Error(unawaitedQuery);
+      });
     } finally {
       clearTimeout(timer);
     }

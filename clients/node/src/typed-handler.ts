@@ -69,6 +69,8 @@ export interface Runner {
   /** The events that have a give-up function. */
   givesUp: Event[];
   schedules: Schedule[];
+  /** The code of its functions. */
+  readonly source: string;
   /** Rejects if a topic refuses the payload of its schedule's runs. */
   checkRuns?(): Promise<void>;
   /** Gets one message, unless it is a batch handler. Gets only events that it takes. */
@@ -126,6 +128,13 @@ export class TypedRunner implements Runner {
     this.events = { taken: parts.map(eventOf), ignored };
     this.givesUp = parts.filter((part) => part.giveUp).map(eventOf);
     this.schedules = parts.flatMap((part) => (part.schedule ? { ...eventOf(part), ...part.schedule } : []));
+  }
+
+  get source(): string {
+    return this.parts
+      .map((part) => part.run.toString())
+      .sort()
+      .join();
   }
 
   async checkRuns(): Promise<void> {

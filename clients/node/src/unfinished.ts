@@ -2,16 +2,20 @@
 // Otherwise a forgotten `await` would commit the data without its message.
 
 import { loanOf } from './loan.js';
+import { prismaScopeOf } from './prisma.js';
 import { setImmediate } from './timers.js';
 
 export const unawaitedQuery =
-  'the handler returned while a query was unfinished: await each query, and use for…of or Promise.all instead of forEach';
+  'the handler returned while a query was unfinished: await each query and enqueue, and use for…of or Promise.all instead of forEach';
 
 // Global, because an application can load this package twice: imported and required.
 const shared = globalThis as Record<symbol, WeakMap<object, Unfinished[]> | undefined>;
 const byTransaction = (shared[Symbol.for('postrider.unfinished')] ??= new WeakMap());
 
-export const keyOf = (tx: unknown): object => loanOf(tx) ?? (Object(tx) as object);
+export const keyOf = (tx: unknown): object => loanOf(tx) ?? prismaScopeOf(tx) ?? (Object(tx) as object);
+
+/** Reports whether this is inside `transaction`, `once` or a handler on `tx`. */
+export const isTracked = (tx: unknown): boolean => Boolean(byTransaction.get(keyOf(tx))?.length);
 
 /** Returns the promise to give to the application for its call on `tx`. */
 export const tracked = <T>(tx: unknown, call: Promise<T>): Promise<T> =>
@@ -57,7 +61,7 @@ export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmedia
 /** The calls on one transaction. */
 export class Unfinished {
   /** Whether `finish` has had to wait for a call. */
-  hasWaited = false;
+  private hasWaited = false;
   private running = 0;
   private hasReturned = false;
   private readonly failures: { error: unknown; isHandled(): boolean }[] = [];
@@ -104,6 +108,12 @@ export class Unfinished {
       await new Promise<void>((resolve) => (this.onSettled = resolve));
       await nextTurn();
     }
+  }
+
+  /** Like `finish`, for a handler. What it meant to do after a call that it has not awaited may come too late. */
+  async finishHandler(): Promise<void> {
+    await this.finish();
+    if (this.hasWaited) throw new Error(unawaitedQuery);
   }
 
   private settle(): void {

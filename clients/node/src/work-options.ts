@@ -19,6 +19,7 @@ import type { LogRecord } from './log.js';
 import { refuse } from './message.js';
 import { checkMiddleware, type Middleware } from './middleware.js';
 import { type Pool, poolKind } from './pool.js';
+import { isPrismaClient, type PrismaClient } from './prisma.js';
 import { runnersOf, sameName, type Subscription } from './runners.js';
 import type { SslOptions } from './tls.js';
 import type { Handler, Runner } from './typed-handler.js';
@@ -65,6 +66,13 @@ interface LentConnections<Tx> {
   transaction?: undefined;
 }
 
+interface PrismaTransactions<Tx> {
+  /** Prisma's client. Handlers get its transactions, which `timeoutSeconds` limits instead of Prisma's timeout. */
+  prisma: PrismaClient<Tx>;
+  /** The size of the adapter's pool, if that is not the adapter for pg. The default is 10. */
+  poolSize?: number;
+}
+
 interface Several<Tx> {
   handlers: readonly Listed<Tx>[];
 }
@@ -74,13 +82,16 @@ export interface WorkOptions<Tx> extends Subscription<Tx>, WorkerSettings, OwnTr
 
 export type PoolOptions<Tx> = WorkerSettings & LentConnections<Tx> & (Several<Tx> | Subscription<Tx>);
 
+export type PrismaOptions<Tx> = WorkerSettings & PrismaTransactions<Tx> & (Several<Tx> | Subscription<Tx>);
+
 export type SeveralOptions<Tx> = WorkerSettings & OwnTransactions<Tx> & Several<Tx>;
 
 /** Handlers without a transaction need no pool. */
 export type CallOptions = WorkerSettings & { databaseUrl: string | undefined; handlers: readonly Handler<unknown>[] };
 
 /** Any form of the options. */
-export type AnyOptions = WorkerSettings & Partial<OwnTransactions<unknown> & Several<unknown> & Subscription<unknown>>;
+export type AnyOptions = WorkerSettings &
+  Partial<OwnTransactions<unknown> & PrismaTransactions<unknown> & Several<unknown> & Subscription<unknown>>;
 
 const ofSubscription = ['name', 'topics', 'handler', 'giveUp', ...cronOptionNames];
 
@@ -91,6 +102,7 @@ const known = [
   'schema',
   'databaseUrl',
   'transaction',
+  'prisma',
   'waitForDatabase',
   'drainSeconds',
   'settings',
@@ -126,9 +138,11 @@ export function checkOptions(o: AnyOptions): Checked {
   if (!databaseUrl || typeof databaseUrl !== 'string')
     refuse('databaseUrl must be a string, such as "postgres://localhost/shop": is its environment variable set?');
   const needsTransactions = runners.some(({ kind }) => kind !== 'handleWithoutTx');
-  if (needsTransactions && o.transaction === undefined && !poolKind(o.pool))
+  if (o.prisma !== undefined && !isPrismaClient(o.prisma)) refuse('prisma must be a PrismaClient');
+  if (o.prisma && o.transaction) refuse('pass either prisma or transaction, and not both');
+  if (needsTransactions && !o.prisma && o.transaction === undefined && !poolKind(o.pool))
     refuse(
-      'pass pool, a pool of pg or mysql2/promise; or else transaction must be a function, such as (run) => db.transaction(run)',
+      'pass pool, a pool of pg or mysql2/promise, or prisma; or else transaction must be a function, such as (run) => db.transaction(run)',
     );
   if (o.transaction !== undefined && !has(o.transaction))
     refuse('transaction must be a function, such as (run) => db.transaction(run)');
@@ -189,7 +203,17 @@ function commonSchema(o: AnyOptions, runners: Runner[]): string | undefined {
   return common === 'postrider' ? o.schema : common;
 }
 
-function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler {
+/** For `drain`, where a raw handler can also be all the options of `work`. A typed one has checked its own. */
+export function checkRawOptions({ name, options, typed }: Runner): void {
+  if (!typed)
+    checkHandlerOptions(
+      name,
+      options,
+      known.filter((option) => !handlerOptionNames.includes(option)),
+    );
+}
+
+export function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler {
   const { name, topics, options, kind, batchSize, events, givesUp, schedules } = runner;
   const timeoutSeconds = options.timeoutSeconds ?? defaults.timeoutSeconds;
   const start = {
@@ -209,7 +233,7 @@ function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler 
 /** Returns the fields of the protocol's `start` that all handlers share. */
 export function sharedStart(
   o: AnyOptions,
-  { databaseUrl, schema }: Checked,
+  { databaseUrl, schema }: Pick<Checked, 'databaseUrl' | 'schema'>,
 ): { database_url: string } & Record<string, unknown> {
   return {
     database_url: databaseUrl,

@@ -66,11 +66,10 @@ describe('batches', () => {
     });
 
     if (!['lent', 'prisma'].includes(name) && process.env.FULL !== 'true') continue;
-    test(`${name}: a handler's transaction waits for an enqueue that is not awaited, and rolls back if that fails`, async (t) => {
+    test(`${name}: a handler that does not await its enqueue fails, and is rolled back`, async (t) => {
       const d = await connect(databaseUrl);
       const hasty = topic(`${name}-hasty`);
       const next = topic(`${name}-next`, z.int().positive().refine(() => sleep(5, true)));
-      const followed = [];
       const forgetful = (route) => async (tx, given) => {
         for (const { data } of [given].flat()) {
           await d.sql(tx, `INSERT INTO effects (route, body) VALUES ('${route}', ${data})`);
@@ -79,15 +78,17 @@ describe('batches', () => {
       };
       const routes = ['handle', 'handleBatch'].map((kind) => [kind, `${hasty.name}-${kind.toLowerCase()}`]);
       const handlers = routes.map(([kind, route]) => hasty[kind](route, forgetful(route), { maxAttempts: 1, onFailure: 'release' }));
-      handlers.push(next.handleWithoutTx(next.name, ({ data }) => followed.push(data)));
       await transaction(pool, async (tx) => {
         for (const n of [-1, 1]) await hasty.enqueue(tx, 'k', n);
       });
       const worker = await work({ databaseUrl, pool: d.pool, transaction: d.transaction, handlers, log() {} });
       t.after(() => worker.stop().then(d.close));
-      await until(() => assert.deepEqual(followed, [1, 1]));
       for (const [, route] of routes) {
-        assert.deepEqual(rowsOf(await pool.query(`SELECT body FROM effects WHERE route = '${route}'`)), [{ body: 1 }]);
+        await until(async () => {
+          const failed = await list(databaseUrl, route, 'failed');
+          for (const error of [/cannot enqueue to topic/, /await each query and enqueue/]) assert.match(failed, error);
+        });
+        assert.deepEqual(rowsOf(await pool.query(`SELECT body FROM effects WHERE route = '${route}'`)), []);
       }
     });
   }

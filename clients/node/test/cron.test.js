@@ -45,7 +45,16 @@ test('drain takes handlers with cron, and runs what the test has enqueued', () =
   assert.deepEqual(times, ['2027-01-08T02:00:00Z', '2027-01-08T02:00:00Z']);
 }));
 
-test('mistakes in a schedule stop the start', async () => {
+test('drain refuses one name twice, and needs no binary', (t) => rolledBack(async (tx) => {
+  const raw = { name: 'unchecked', topics: ['cleanup'], handler: nothing };
+  await assert.rejects(drain(tx, [raw, raw]), /same name, unchecked/);
+  const { PATH } = process.env;
+  t.after(() => Object.assign(process.env, { PATH }));
+  process.env.PATH = '';
+  assert.equal(await drain(tx, { ...raw, cron: '0 0 3 * * *' }), 0);
+}));
+
+test('mistakes in a schedule stop work and drain', async () => {
   const cleanup = topic('cleanup');
   const purge = (options, target = cleanup) => target.handle('purge', nothing, options);
   const raw = { name: 'raw', topics: ['cleanup'], handler: nothing };
@@ -58,6 +67,7 @@ test('mistakes in a schedule stop the start', async () => {
   ]) {
     assert.throws(() => purge(options), message);
     await assert.rejects(work({ pool, ...raw, ...options }), message);
+    await rolledBack((tx) => assert.rejects(drain(tx, { ...raw, ...options }), message));
   }
   const cron = '@daily';
   for (const [options, message] of [
@@ -67,6 +77,9 @@ test('mistakes in a schedule stop the start', async () => {
     [{ handlers: [purge({ cron }), { ...raw, cron: '@hourly' }] }, /two schedules, .* handler "purge" and .* handler "raw"/],
     [{ ...raw, topics: ['cleanup.*'], cron }, /handler "raw": cron needs exactly one topic/],
     [{ handlers: [purge({ cron }, topic('cleanup', z.object({ at: z.date() })))] }, /purge has cron, but .* a run, \{"at":"[\d:T-]+:00Z"\}: .*data.at/],
-  ]) await assert.rejects(work({ pool, log() {}, ...options }), message);
+  ]) {
+    await assert.rejects(work({ pool, log() {}, ...options }), message);
+    if (!options.handlers || !options.cron) await rolledBack((tx) => assert.rejects(drain(tx, options.handlers ?? options), message));
+  }
   await rolledBack((tx) => assert.rejects(once(tx, 'purge', { id: randomUUID() }, nothing, { cron }), /only a worker enqueues runs/));
 });

@@ -142,10 +142,11 @@ describe('a handler that leaves something open fails, and the next message runs'
     assert.deepEqual(effects, ['first', 'second']);
   });
 
-  test('a statement that is only slow still commits', async (t) => {
+  test('a statement that is only slow is not taken for an open cursor', async (t) => {
     const d = connect();
     const slow = async (tx) => void tx.query(isMysql ? 'SELECT sleep(5)' : 'SELECT pg_sleep(5)');
     const { effects, errors } = await handle(t, 'slow', { ...d, transaction: (run) => transaction(d.pool, run) }, slow);
-    assert.deepEqual([effects, errors], [['first', 'second'], []]);
+    assert.deepEqual(effects, ['second']);
+    assert.match(errors.join(), /^the handler returned while a query was unfinished/);
   });
 });

@@ -3,9 +3,11 @@
 //   db          the pool
 //   pool        the pool of pg, if `work` needs it
 //   transaction runs a function, and commits unless it throws
+//   plain       the library's own function, if `transaction` is the package's
 //   sql         runs a statement in a transaction
 //   others      runs a function with each further object that is no transaction
 import { createRequire } from 'node:module';
+import { transaction } from 'postrider';
 
 const require = createRequire(import.meta.url);
 const pg = require('pg');
@@ -88,8 +90,8 @@ export const drivers = {
     const plain = new (require('./generated/index.js').PrismaClient)({ adapter: new PrismaPg({ connectionString: url, max: 3 }) });
     const db = plain.$extends({ query: { $allOperations: ({ args, query }) => query(args) } });
     return {
-      db, transaction: (work) => db.$transaction(work, { timeout: 600_000, maxWait: 600_000 }), sql: (tx, text) => tx.$executeRawUnsafe(text),
-      others: (work) => work(plain), close: () => db.$disconnect(),
+      db, transaction: (work) => transaction(db, work, { maxWait: 600_000 }), sql: (tx, text) => tx.$executeRawUnsafe(text),
+      plain: (work) => db.$transaction(work, { timeout: 600_000, maxWait: 600_000 }), others: (work) => work(plain), close: () => db.$disconnect(),
     };
   },
 

@@ -28,7 +28,7 @@ for (const [way, url] of [['direct', process.env.DATABASE_URL], ['pooled', proce
       before(async () => { [d] = await Promise.all([connect(url), observer.connect()]); });
       after(() => Promise.all([d.close(), observer.end()]));
 
-      test('committed', () => d.transaction(async (tx) => {
+      test('committed', () => (d.plain ?? d.transaction)(async (tx) => {
         const headers = { snake_case: '{"a":\0"ä"}' };
         const ids = await enqueue(tx, Object.entries(payloads).map(([type, payload]) => ({ topic: 'sent', key: name, type, payload, headers })));
         ids.push(await enqueue(tx, { topic: 'sent', key: name, type: 'json', payload: '{ "a": 1.0 }', contentType: 'application/json', headers }));
@@ -105,7 +105,7 @@ for (const [way, url] of [['direct', process.env.DATABASE_URL], ['pooled', proce
       test('an enqueue that outlasts its transaction names the topic and the missing await', async () => {
         let validated, late;
         const validate = () => new Promise((resolve) => { validated = resolve; });
-        await d.transaction(async (tx) => { late = topic('never', { '~standard': { validate } }).enqueue(tx, 'k', 1); });
+        await (d.plain ?? d.transaction)(async (tx) => { late = topic('never', { '~standard': { validate } }).enqueue(tx, 'k', 1); });
         validated({ value: 1 });
         await assert.rejects(late, /enqueue to topic never needs an open transaction.* await /);
       });

@@ -13,7 +13,7 @@ export function pooled(url) {
 export function prisma(url, options) {
   const adapter = new (require('@prisma/adapter-mariadb').PrismaMariaDb)(`${url}?connectionLimit=3&connectTimeout=60000&acquireTimeout=90000`, options);
   const db = new (require('./generated/index.js').PrismaClient)({ adapter }).$extends({ query: { $allOperations: ({ args, query }) => query(args) } });
-  return { db, transaction: (work) => db.$transaction(work, { timeout: 600_000, maxWait: 600_000 }), sql: (tx, sql) => tx.$executeRawUnsafe(sql), close: () => db.$disconnect() };
+  return { db, transaction: (work) => transaction(db, work, { maxWait: 600_000 }), sql: (tx, sql) => tx.$executeRawUnsafe(sql), close: () => db.$disconnect() };
 }
 
 export const mysqlDrivers = (isMariaDb) => ({

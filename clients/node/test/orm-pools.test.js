@@ -126,7 +126,7 @@ describe('on PostgreSQL', { skip: isMysql, concurrency: 4 }, () => {
     prisma() {
       const adapter = new (require('@prisma/adapter-pg').PrismaPg)({ connectionString: url });
       const db = new (require('./generated/index.js').PrismaClient)({ adapter });
-      return { transaction: (run) => db.$transaction(run, { timeout: 600_000, maxWait: 600_000 }), close: () => db.$disconnect() };
+      return { transaction: (run) => db.$transaction(run, { timeout: 2 ** 31 - 1, maxWait: 600_000 }), close: () => db.$disconnect() };
     },
   };
   for (const [name, connect] of Object.entries(defaults)) {

@@ -149,15 +149,14 @@ for (const form of ['pool', 'transaction']) {
       more: (tx, m) => tx.query('SELECT 1').then(() => effect(tx, m)),
       failing: (tx) => tx.query('SELECT 1/0'),
       last: effect,
+      enqueue: (tx) => enqueue(tx, { topic: 'unawaited', payload: {} }),
     };
     await send(name, Object.keys(handlers));
     const source = form === 'pool' ? { pool } : { transaction: (run) => transaction(pool, run) };
     const records = await start(t, pool, { ...source, name, topics: [name], handler: async (tx, m) => [m].forEach(async () => await handlers[m.key](tx, m)) });
-    const tolerated = form === 'pool' ? [] : ['last'];
-    await until(async () => assert.deepEqual(await failedKeys(name), ['failing', 'last', 'more'].filter((key) => !tolerated.includes(key))));
-    await expect(name, tolerated);
+    await until(async () => assert.deepEqual(await failedKeys(name), ['enqueue', 'failing', 'last', 'more']));
+    await expect(name, []);
     assert.match(records.find((record) => record.message === 'handler failed').fields.error, /while a query was unfinished/);
-    assert.equal(records.filter((record) => record.message === 'handler may lose work').length, tolerated.length);
   });
 }
 

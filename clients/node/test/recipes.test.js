@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
-import { enqueue, enqueued, migrate, topic, transaction, work } from 'postrider';
+import { enqueue, enqueued, migrate, once as handleOnce, topic, transaction, work } from 'postrider';
 import { drain, reset } from 'postrider/testing';
 import { cli, never, refused, until } from './calls.js';
 import { drivers } from './drivers.js';
@@ -174,7 +174,7 @@ describe('recipes', () => {
 
   // After its own timeout, Prisma sends ROLLBACK, and then the rest of a nested create: https://github.com/prisma/orm/issues/29762
   test('with Prisma, a nested create that waits for a lock commits once or not at all', async (t) => {
-    const { prisma, transaction } = await import('./prisma.mjs');
+    const { prisma } = await import('./prisma.mjs');
     await pool.query('CREATE TABLE items (id serial PRIMARY KEY, order_id text)');
     const { setTimeout } = globalThis;
     const expiries = []; // only this timer of Prisma runs faster, so that a minute takes 600 ms
@@ -185,7 +185,7 @@ describe('recipes', () => {
     });
     const create = (tx, { key }) => tx.order.create({ data: { id: key, items: { create: {} } } });
     const handlers = [topic('nested').handle('patient', create), topic('late').handle('limited', create, { timeoutSeconds: 1, maxAttempts: 1 })];
-    const worker = await work({ databaseUrl, transaction, handlers, log() {} });
+    const worker = await work({ databaseUrl, prisma, handlers, log() {} });
     const blocker = await pool.connect();
     t.after(() => pool.query("DELETE FROM orders WHERE id = 'patient'"));
     t.after(() => worker.stop().then(() => prisma.$disconnect()));
@@ -201,6 +201,40 @@ describe('recipes', () => {
     await until(async () => assert.ok((await column('TABLE orders')).includes('patient')));
     assert.deepEqual(await column('SELECT order_id FROM items'), ['patient']);
     assert.ok(expiries.length > 0 && expiries.every((ms) => ms < 2 ** 31), 'Node.js runs a longer timer at once');
+  });
+
+  test("work refuses a function that leaves Prisma's timeout on, and takes one that turns it off", async (t) => {
+    const { db } = await connect(t, 'prisma');
+    const options = { databaseUrl, handlers: [topic('timed').handle('timed', async () => {})], log() {} };
+    const start = (more) => work({ ...options, ...more }).then((worker) => worker.stop());
+    const withTimeout = (timeout) => ({ transaction: (run) => db.$transaction(run, { maxWait: 60_000, timeout }) });
+    const original = db._engine.transaction;
+    // The application's other transactions say nothing about those of handlers.
+    const beside = (run) => transaction(db, async () => {}).then(() => withTimeout(600_000).transaction(run));
+    await assert.rejects(start({ transaction: beside }), /Prisma's own timeout.* work\({ prisma, /);
+    await assert.rejects(start({ prisma: {} }), /must be a PrismaClient/);
+    await start(withTimeout(2 ** 31 - 1));
+    assert.equal(db._engine.transaction, original);
+  });
+
+  test("once refuses a transaction that may have Prisma's timeout", async (t) => {
+    const { db } = await connect(t, 'prisma');
+    const consume = (tx) => handleOnce(tx, 'timed', { id: randomUUID() }, async () => {});
+    const patient = { maxWait: 60_000, timeout: 600_000 };
+    await assert.rejects(db.$transaction(consume, patient), /Prisma's own timeout.* transaction\(prisma, run\)/);
+    assert.deepEqual(await transaction(db, async (tx) => [await consume(tx), await tx.$transaction(consume)]), [true, true]);
+  });
+
+  test("with MikroORM, a service's transaction joins that of the handler that calls it", async (t) => {
+    const orm = await require('@mikro-orm/postgresql').MikroORM.init({ clientUrl: databaseUrl, discovery: { warnWhenNoEntities: false }, ensureDatabase: false });
+    t.after(() => orm.close());
+    const place = (id) => orm.em.transactional((em) => em.execute(`INSERT INTO invoices VALUES ('${id}')`).then(() => topic('placed').enqueue(em, id, {})));
+    const handler = topic('joined').handle('joined', (_, { attempt }) => place('joined').then(() => assert.equal(attempt, 3)), { backoff: { initialSeconds: 0.001 } });
+    await send({ topic: 'joined' });
+    const worker = await work({ databaseUrl, transaction: (run) => orm.em.fork().transactional(run), handlers: [handler], log() {} });
+    await until(async () => assert.equal((await column("SELECT id FROM postrider.inbox WHERE consumer = 'joined'")).length, 1)).finally(worker.stop);
+    assert.deepEqual(await column("DELETE FROM invoices WHERE order_id = 'joined' RETURNING 1"), [1]);
+    assert.equal((await transaction(pool, (tx) => enqueued(tx, { committed: true }))).filter((m) => m.topic === 'placed').length, 1);
   });
 
   test('BullMQ gets one job, although the first handover seems to fail', async (t) => {

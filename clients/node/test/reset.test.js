@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
-import { migrate, once, topic, transaction } from 'postrider';
+import { enqueued, migrate, once, topic, transaction } from 'postrider';
 import { drain, reset } from 'postrider/testing';
 import { failure } from './calls.js';
 import { effect, effects, expect, inSeconds, isMysql, listed, pool, rolledBack, send, start } from './database.js';
@@ -15,6 +15,8 @@ test('reset deletes messages, timers and inbox records', async () => {
   const id = randomUUID();
   const request = (data) => transaction(pool, (tx) => requests.enqueue(tx, 'k', data, { id }));
   await request('first');
+  assert.deepEqual(await transaction(pool, async (tx) => (await enqueued(tx, { committed: true })).map((m) => m.id)), [id]);
+  await rolledBack((tx) => assert.rejects(enqueued(tx, { comitted: true }), /no option comitted/));
   assert.equal(await drainCommitted(handler), 1);
   await send([requests, 'left']);
   await transaction(pool, (tx) => requests.schedule(tx, 'k', 'timer', { notBefore: inSeconds(60) }));

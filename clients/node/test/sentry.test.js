@@ -26,7 +26,7 @@ async function mockSentry(t) {
   return events;
 }
 
-test('each failed call is reported with the tag that its handler has set, and no snooze is', async (t) => {
+test('each failed call and each message that is given up is reported with the tag that its handler has set, and no snooze is', async (t) => {
   const events = await mockSentry(t);
   const { start } = await import('./observed.mjs');
   await pool.query('CREATE TABLE seats (id text UNIQUE DEFERRABLE INITIALLY DEFERRED)');
@@ -49,6 +49,7 @@ test('each failed call is reported with the tag that its handler has set, and no
   const last = { maxAttempts: 1 };
   const worker = await start(pool, [
     bookings.handle('plain', (_, { data }) => fail('plain', data), { ...last, giveUp: (_, { data }) => fail('plain', `${data} given up`) }),
+    bookings.handle('lenient', (_, { data }) => fail('lenient', data), { ...last, giveUp: (_, { data }) => tag('lenient', `${data} given up`) }),
     bookings.handle('commit', (tx, { data }) => tag('commit', data).then(() => tx.query('INSERT INTO seats VALUES ($1), ($1)', [data])), last),
     bookings.handle('timeout', (_, { data, signal }) => tag('timeout', data).then(() => sleep(600_000, null, { signal })), { ...last, timeoutSeconds: 0.2 }),
     bookings.handleBatch('batch', (_, all) => fail('batch', all.map(({ data }) => data).join()), { ...last, concurrency: 1 }),
@@ -60,17 +61,22 @@ test('each failed call is reported with the tag that its handler has set, and no
   ], logger);
   t.after(worker.stop);
   const failed = async () => (await pool.query("SELECT FROM postrider.messages WHERE state = 'failed'")).rowCount;
-  await until(async () => assert.deepEqual([await failed(), snoozed.size], [25, 5]));
+  const givenUp = async () => (await pool.query("SELECT FROM postrider.inbox WHERE consumer = 'lenient'")).rowCount;
+  await until(async () => assert.deepEqual([await failed(), await givenUp(), snoozed.size], [25, 5, 5]));
   await worker.stop();
   await Sentry.close(120_000);
 
-  // A batch that is split adds calls to the 30.
-  assert.ok(made.length >= 30 && made.some((call) => call.includes(',')), made.join('; '));
+  // A batch that is split adds calls to the 40.
+  assert.ok(made.length >= 40 && made.some((call) => call.includes(',')), made.join('; '));
   assert.deepEqual(events.map(({ tags }) => tags.order).sort(), made.sort());
   const errors = { commit: /duplicate key/, timeout: /^TimeoutError: the handler took longer than 0.2s/ };
-  for (const { tags, exception } of events) {
-    const { type, value } = exception.values.at(-1);
+  for (const { tags, exception, message } of events) {
     assert.equal(tags.order.split(' ')[0], tags.handler);
+    if (/^lenient . given up/.test(tags.order)) {
+      assert.equal(message, 'given up: declined');
+      continue;
+    }
+    const { type, value } = exception.values.at(-1);
     assert.match(`${type}: ${value}`, errors[tags.handler] ?? /^Error: declined/);
   }
   assert.ok(logged.includes('handler failed'));

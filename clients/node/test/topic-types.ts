@@ -151,8 +151,21 @@ await work({ databaseUrl: '', handlers: [mail], cron: '@daily' });
 const { DATABASE_URL: databaseUrl } = process.env;
 await work<Prisma.TransactionClient>({
   databaseUrl,
-  transaction: (run) => prisma.$transaction(run),
+  transaction: (run) => prisma.$transaction(run, { timeout: 2 ** 31 - 1 }),
   handlers: [mail, orders.handle('copy', (tx, { data }) => tx.order.create({ data: { id: data.id } }))],
+});
+await work({
+  databaseUrl,
+  prisma,
+  handlers: [
+    mail,
+    orders.handle('copy', (tx: Prisma.TransactionClient, { data }) => tx.order.create({ data: { id: data.id } })),
+  ],
+});
+await work<Prisma.TransactionClient>({
+  databaseUrl,
+  prisma,
+  handlers: [orders.handle('copy', (tx) => tx.order.count())],
 });
 const copy = orders.handleBatch('copy', (tx: KyselyTransaction<Tables>, all) =>
   tx
@@ -169,6 +182,6 @@ await work({
 });
 await work({ pool: mysql, handlers: [orders.handle('copy', (tx: PoolConnection) => tx.execute(''))] });
 // @ts-expect-error the handler is for Kysely
-await work({ databaseUrl, transaction: (run) => prisma.$transaction(run), handlers: [copy] });
+await work({ databaseUrl, prisma, handlers: [copy] });
 // @ts-expect-error the handler is for Kysely
 await lite.transaction((tx) => drain(tx, [billing, copy]));

@@ -324,13 +324,15 @@ test('a transaction waits for calls that are not awaited, and rolls back if one 
   assert.deepEqual(seen, [1, 2, 3, 4, 5, 6]);
 });
 
-test('drain waits for an enqueue that a handler does not await', () => rolledBack(async (tx) => {
+test('drain fails a handler that does not await its enqueue', () => rolledBack(async (tx) => {
   const [first, next] = [topic('hasty'), topic('hasty-next', slowInt)];
   const handlers = [first.handle('hasty', async (tx, { data }) => void next.enqueue(tx, 'k', data)), next.handleWithoutTx('hasty-next', () => {})];
   await first.enqueue(tx, 'k', 1);
-  assert.equal(await drain(tx, handlers), 2);
-  await first.enqueue(tx, 'k', 'bad');
-  await assert.rejects(drain(tx, handlers), /cannot enqueue to topic hasty-next/);
+  await assert.rejects(drain(tx, handlers), /await each query and enqueue/);
+  assert.equal((await enqueued(tx)).filter((m) => m.topic === next.name).length, 0);
+  await assert.rejects(drain(tx, first.handle('hasty-query', async (tx) => void tx.query('SELECT 1'))), /await each query/);
+  await first.enqueue(tx, 'other', 'bad');
+  await assert.rejects(drain(tx, handlers, { now: new Date(0) }), /cannot enqueue to topic hasty-next/);
 }));
 
 test('drain cancels a handler after its timeout, and only a call can succeed late', () => rolledBack(async (tx) => {

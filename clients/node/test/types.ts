@@ -10,8 +10,8 @@ import type { Pool as MysqlPool } from 'mysql2/promise';
 import type { Client, Pool, PoolClient } from 'pg';
 import type { IDatabase } from 'pg-promise';
 import type { Sql } from 'postgres';
-import { enqueue, forget, lockKeys, once, transaction, webhookReceiver, work } from 'postrider';
-import { drain } from 'postrider/testing';
+import { enqueue, forget, lockKeys, type LogRecord, once, transaction, webhookReceiver, work } from 'postrider';
+import { drain, type DrainOptions } from 'postrider/testing';
 import type { Sequelize } from 'sequelize';
 import type { DataSource } from 'typeorm';
 import type { Prisma, PrismaClient } from './generated/index.js';
@@ -34,10 +34,11 @@ await kysely.transaction().execute((tx) => enqueue(tx, message));
 await enqueue(await kysely.startTransaction().execute(), message);
 await drizzle.transaction((tx) => enqueue(tx, message));
 await drizzleJs.transaction((tx) => enqueue(tx, message));
-await prisma.$transaction((tx) =>
+await transaction(prisma, (tx) =>
   once(tx, 'billing', { id: '', order: '' }, (tx, m) => tx.order.create({ data: { id: m.order } })),
 );
 await prisma.$extends({}).$transaction((tx) => enqueue(tx, message));
+(await transaction(prisma.$extends({}), (tx) => tx.order.count(), { isolationLevel: 'Serializable' })) satisfies number;
 await source.transaction((tx) => enqueue(tx, message));
 await enqueue(source.createQueryRunner(), message);
 await forget(pool, 'billing', { days: 30 });
@@ -59,9 +60,10 @@ await work<PoolClient>({
   transaction: (run) => transaction(pool, run),
   handler: (tx, m) => tx.query('', [m.key]),
 });
+await work({ ...billing, prisma, handler: (tx, m) => tx.order.create({ data: { id: m.key } }) });
 await work<Prisma.TransactionClient>({
   ...billing,
-  transaction: (run) => prisma.$transaction(run),
+  transaction: (run) => transaction(prisma, run),
   handler: (tx, m) => tx.order.create({ data: { id: m.key } }),
 });
 await work({ ...billing, transaction: (run) => knex.transaction(run), handler: (tx: Knex.Transaction) => tx.raw('') });
@@ -79,7 +81,16 @@ await work<Knex.Transaction>({
   transaction: (run) => knex.transaction(run),
   handlers: [{ name: 'mail', topics: ['orders'], handler: (tx) => tx.raw('') }],
 });
-await transaction(pool, (tx) => drain(tx, [shipping], { schema: 'shop' }));
+await transaction(pool, (tx) => drain(tx, [shipping], { schema: 'shop' } satisfies DrainOptions));
+declare const logger: Record<'debug' | 'info' | 'warn' | 'error', (fields: object, message: string) => void>;
+const log = ({ level, message, fields }: LogRecord) => logger[level](fields, message);
+await work({
+  pool,
+  log,
+  handlers: [shipping],
+  // @ts-expect-error the error is at the misspelled option, and not at the handlers
+  drainSecond: 1,
+});
 // @ts-expect-error neither pool nor transaction
 await work({ databaseUrl, handlers: [shipping] });
 

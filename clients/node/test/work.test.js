@@ -129,6 +129,14 @@ test('mistakes are reported at startup', async () => {
   assert.equal(process.listeners('SIGTERM').filter((f) => f.name === 'onSignal').length, 0);
 });
 
+test('a name that another worker of the process uses for other code is refused', async (t) => {
+  const first = await start(t, 'twin');
+  const other = { handler: async () => {} };
+  await assert.rejects(start(t, 'twin', other), /same name, twin, .* give each its own name/);
+  void first.stop();
+  await start(t, 'twin', other);
+});
+
 test('each way to fail rolls back, and only some spend the single attempt', async (t) => {
   let leaked;
   const firstCall = {
