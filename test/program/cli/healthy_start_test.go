@@ -147,7 +147,7 @@ func checkHealthyWorkers(t *testing.T, db healthyDatabase) {
 
 	// A renamed handler looks into its old inbox. It also works if its login may not.
 	world{}.run(t, "send", "--db", db.owner, "--topic", "orders", "--payload", "{}").wantExit(0)
-	log = logOfWorker(t, db.relay, "letters", `{"continue":"mail"}`)
+	log := logOfWorker(t, db.relay, "letters", `{"continue":"mail"}`)
 	inboxWarning := regexp.MustCompile(`.*"warn".*cannot read the inbox of a handler's other name.*`)
 	if isRestricted := db.relay != db.owner; inboxWarning.MatchString(log) != isRestricted {
 		t.Errorf("want a warning about the inbox: %t; the log:\n%s", isRestricted, log)
