@@ -31,6 +31,11 @@ GRANT EXECUTE ON FUNCTION {{.Schema}}.enqueue(text, text, text, text, json, text
 -- from migrating. doctor then names the function, until that role runs MigrateInbox again.
 {{block "inbox retention" .}}
 DO $inbox$ BEGIN
+IF NOT EXISTS (SELECT FROM pg_catalog.pg_proc WHERE oid = pg_catalog.to_regprocedure('{{.SchemaLiteral}}.inbox_forget(text, interval)')
+	AND pg_catalog.strpos(prosrc, 'older_than is negative') > 0)
+THEN
+	RETURN; -- it is replaced already, or the application has taken one of the inbox's names
+END IF;
 
 -- Deletes up to 1000 old records of the consumer, and returns how many it deleted.
 CREATE OR REPLACE FUNCTION {{.Schema}}.inbox_forget(consumer text, older_than interval) RETURNS bigint
