@@ -47,13 +47,18 @@ func TestAPayloadWithoutATypeArrivesAsTyped(t *testing.T) {
 
 func TestEnqueueForTextFollowsTheGrantsOfThatForBytes(t *testing.T) {
 	t.Parallel()
-	pool := migrated(t, postgres.Options{Shards: 1})
+	pool := atVersion(t, 22, 1)
 	exec(t, pool, `ALTER FUNCTION `+enqueueBytes+` SECURITY DEFINER`)
+	earlier := asNewRole(t, pool, "earlier", `GRANT EXECUTE ON FUNCTION `+enqueueBytes+` TO {role}`)
+	mustAnswer[[]string](t)(postgres.Migrate(t.Context(), pool, postgres.Options{}))
 	writer := asNewRole(t, pool, "writer", `GRANT EXECUTE ON FUNCTION `+enqueueBytes+` TO {role}`)
 	viewer := asNewRole(t, pool, "viewer", `GRANT SELECT ON postrider.log_0 TO {role}`)
 	exec(t, writer, `SELECT postrider.enqueue('t', '{}'::text)`)
 	_, err := viewer.Exec(t.Context(), `SELECT postrider.enqueue('t', '{}'::text)`)
 	wantError(t, err, "permission denied for function enqueue")
+
+	exec(t, pool, `REVOKE ALL ON ALL FUNCTIONS IN SCHEMA postrider FROM PUBLIC`)
+	exec(t, earlier, `SELECT postrider.enqueue('t', '{}')`)
 }
 
 // Ours would get the calls that give the application's function a payload without a type.

@@ -224,7 +224,7 @@ func TestProducersNeedNoPrivilegeToNotify(t *testing.T) {
 	pool := migratedOn(t, pgtest.Server(t), 1)
 	exec(t, pool, `CREATE ROLE writer; GRANT USAGE ON SCHEMA postrider TO writer; GRANT INSERT ON ALL TABLES IN SCHEMA postrider TO writer;
 		GRANT USAGE ON postrider.log_0_seq TO writer;
-		GRANT EXECUTE ON FUNCTION `+enqueueBytes+`, postrider.shard_of TO writer;
+		GRANT EXECUTE ON FUNCTION `+enqueueBytes+`, `+enqueueText+`, postrider.shard_of TO writer;
 		REVOKE ALL ON ALL FUNCTIONS IN SCHEMA postrider FROM PUBLIC`)
 	exec(t, pool, `REVOKE ALL ON postrider.wake_budget FROM PUBLIC`)
 	eachProducer(t, pool, "SET LOCAL ROLE writer", "", func(name string, produce func()) {

@@ -27,6 +27,19 @@ $text$;
 -- It writes nothing without the privilege on enqueue for bytes. So it follows each grant of that, also a later one.
 GRANT EXECUTE ON FUNCTION {{.Schema}}.enqueue(text, text, text, text, json, text, timestamptz, timestamptz, uuid) TO PUBLIC;
 
+-- Some administrators take all privileges from PUBLIC after each migration. The present writers must outlast that.
+DO $grants$
+DECLARE
+	role text;
+BEGIN
+	FOR role IN SELECT grantee::regrole::text FROM pg_proc, aclexplode(proacl)
+		WHERE oid = '{{.SchemaLiteral}}.enqueue(text, bytea, text, text, json, text, timestamptz, timestamptz, uuid)'::regprocedure AND grantee <> 0
+	LOOP
+		EXECUTE format('GRANT EXECUTE ON FUNCTION %s.enqueue(text, text, text, text, json, text, timestamptz, timestamptz, uuid) TO %s', '{{.SchemaLiteral}}', role);
+	END LOOP;
+END
+$grants$;
+
 -- MigrateInbox runs this block alone. So the function may belong to a consumer's role, which must not keep the outbox
 -- from migrating. doctor then names the function, until that role runs MigrateInbox again.
 {{block "inbox retention" .}}
