@@ -61,13 +61,29 @@ func TestLongCallDelaysOnlyItsKeyInADeploy(t *testing.T) {
 	})
 }
 
-func TestLongCallRunsAgainOnlyALeaseAfterTheDrain(t *testing.T) {
-	const defaultDrain = handoverLease / 2 // and some time to record the outcomes
+func TestWithoutADrainAStopWaitsForLongerThanALease(t *testing.T) {
 	each(t, everyVariant, func(t *testing.T, v variant) {
 		db := v.postgres(t)
-		old := v.start(db, mailWorker(0))
+		w := v.start(db, mailWorker(0))
+		m := startCall(db, w, "mail", "long", waitFor("end"), insert)
+		w.terminate()
+		time.Sleep(handoverLease)
+		w.open("end")
+		if code := w.exitCode(); code != 0 {
+			t.Errorf("exit code %d", code)
+		}
+		w.expectEvents(0, "cancelled")
+		db.expectNumbers(m.Topic, m.Key, "0")
+	})
+}
+
+func TestLongCallRunsAgainOnlyALeaseAfterTheDrain(t *testing.T) {
+	const drain = handoverLease // Go gives calls half of it
+	each(t, everyVariant, func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		old := v.start(db, mailWorker(drain))
 		long := startLongCalls(db, old, outlast("never"))
-		updated := v.start(db, mailWorker(0))
+		updated := v.start(db, mailWorker(drain))
 		db.await(2, liveMembers)
 
 		old.part(db, "a worker joins", func(_ *testing.T, db *database, old *worker) {
@@ -81,7 +97,7 @@ func TestLongCallRunsAgainOnlyALeaseAfterTheDrain(t *testing.T) {
 			stopped := time.Now()
 			old.terminate()
 			updated.awaitEvents(1, "started mail long")
-			if waited, want := time.Since(stopped), defaultDrain+handoverLease; waited < want {
+			if waited, want := time.Since(stopped), drain/2+handoverLease; waited < want {
 				t.Errorf("the call starts again %v after the stop, want at least %v", waited, want)
 			}
 			updated.awaitEvents(len(long), "started mail long")
