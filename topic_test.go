@@ -96,6 +96,31 @@ type checkedOrder struct{ Order }
 
 func (o *checkedOrder) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, &o.Order) }
 
+// rawOrder decodes itself from an event, and takes any data.
+type rawOrder struct{ Text string }
+
+func (o *rawOrder) UnmarshalJSON(text []byte) error {
+	var event struct{ Data json.RawMessage }
+	err := json.Unmarshal(text, &event)
+	o.Text = string(event.Data)
+	return err
+}
+
+// openOrder decodes itself from an order, and keeps all its members.
+type openOrder struct{ Members map[string]any }
+
+func (o *openOrder) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, &o.Members) }
+
+// unwrappedTotal decodes itself from an event, and has no Validate that would notice missing data.
+type unwrappedTotal struct{ Total float64 }
+
+func (u *unwrappedTotal) UnmarshalJSON(text []byte) error {
+	var event struct{ Data struct{ Total float64 } }
+	err := json.Unmarshal(text, &event)
+	u.Total = event.Data.Total
+	return err
+}
+
 // fromEvent returns what a topic of T makes of a structured CloudEvent with these further members, or else the error.
 func fromEvent[T any](members string) string {
 	got, err := postrider.NewTopic[T]("orders").Decode(outbox.Message{
@@ -133,6 +158,9 @@ func TestATopicDecodesTheDataOfAStructuredCloudEvent(t *testing.T) {
 		"UnmarshalJSON for the event":  {fromEvent[unwrappedOrder](plain), "{{7 12}}"},
 		"the event with specversion":   {fromEvent[versioned](nested), "{1.0 {ann {8}}}"},
 		"invalid data":                 {fromEvent[Order](`"data":{}`), "id is empty"},
+		"a wrong value in the event":   {fromEvent[unwrappedTotal](`"data":{"total":"12"}`), "does not fit float64"},
+		"UnmarshalJSON for any data":   {fromEvent[rawOrder](plain), `{{"id":"7","total":12}}`},
+		"data with any members":        {fromEvent[openOrder](plain), "{map[id:7 total:12]}"},
 		"no data":                      {fromEvent[Order](`"dataref":"s3://shop/7"`), "without data"},
 		"a type that fits both":        {fromEvent[event](nested), "SpecVersion string"},
 		"a field data that is omitted": {fromEvent[note](`"data":{"user":"ann"}`), "SpecVersion string"},

@@ -41,7 +41,7 @@ func PartFor[T any](contentType string, payload []byte) ([]byte, error) {
 		}
 		isUnclear = hasOwnData != hasOtherField
 	case t.Kind() != reflect.Struct:
-		isUnclear = event.fits(t) // a map, an interface or raw JSON
+		_, isUnclear = event.decode(t) // a map, an interface or raw JSON
 	}
 	if isUnclear {
 		return nil, fmt.Errorf("the payload is a CloudEvent, and %s could describe it or its data: "+
@@ -58,12 +58,9 @@ func declaredNames(t reflect.Type, event members) map[string]bool {
 			names[strings.ToLower(f.name)] = true
 		}
 	}
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) && event.fits(t) {
-		// The method reads a member if it refuses a wrong value there.
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		for _, name := range []string{"specversion", "data"} {
-			wrong := maps.Clone(event)
-			wrong[name] = json.RawMessage("true")
-			if !names[name] && !wrong.fits(t) {
+			if !names[name] && event.isReadBy(t, name) {
 				return map[string]bool{name: true} // then its fields say nothing about its JSON
 			}
 		}
@@ -71,9 +68,35 @@ func declaredNames(t reflect.Type, event members) map[string]bool {
 	return names
 }
 
-func (event members) fits(t reflect.Type) bool {
+// isReadBy reports whether the UnmarshalJSON of t looks for this member: another value there makes it fail, or changes its
+// result although an unknown member would not.
+func (event members) isReadBy(t reflect.Type, name string) bool {
+	usual, ok := event.decode(t)
+	if !ok { // a type for the event must report invalid data, and not get that data in place of the event
+		event = event.with("data", "null")
+		if usual, ok = event.decode(t); !ok {
+			return false
+		}
+	}
+	changed, ok := event.with(name, "true").decode(t)
+	if !ok || reflect.DeepEqual(changed, usual) {
+		return !ok
+	}
+	extended, _ := event.with("unknown member", "true").decode(t)
+	return reflect.DeepEqual(extended, usual)
+}
+
+func (event members) with(name, value string) members {
+	event = maps.Clone(event)
+	event[name] = json.RawMessage(value)
+	return event
+}
+
+// decode returns a pointer to what a t makes of the whole event, and whether it accepts that.
+func (event members) decode(t reflect.Type) (value any, ok bool) {
+	value = reflect.New(t).Interface()
 	text, err := json.Marshal(event)
-	return err == nil && json.Unmarshal(text, reflect.New(t).Interface()) == nil
+	return value, err == nil && json.Unmarshal(text, value) == nil
 }
 
 // dataHas reports whether the event's data has its own member data, and one of the names that the event lacks.
