@@ -23,9 +23,9 @@ NOT_COMMITTED = (
     "the handler left uncommitted writes in a SQLAlchemy session that is not its tx: call session.commit() or "
     "session.rollback() in the handler, or pass transaction=Session to work() if that is your scoped_session"
 )
-_IN_ANOTHER_THREAD = (
-    "worker %s: a SQLAlchemy session that the handler used in another thread has uncommitted writes. If they are the "
-    "handler's, they may be lost: commit that session in its thread"
+_ELSEWHERE = (
+    "worker %s: a SQLAlchemy session that the handler used in another thread, or in a task that is still running, has "
+    "uncommitted writes. If they are the handler's, they may be lost: commit them before the handler returns"
 )
 
 _LIBRARIES = ("postrider", "sqlalchemy", "psycopg", "psycopg2", "psycopg_pool", "asyncpg", "django")
@@ -45,6 +45,7 @@ class Ambient:
         self.flask = FlaskContext(self.teardowns)
         self.may_tear_down_early = True  # before the transaction ends
         self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
+        self.own: list[_other_sessions.Transaction] = []  # those of them that no other thread or task was using
         self.has_lost_writes = False  # in a teardown after the transaction
 
     @contextmanager
@@ -86,6 +87,7 @@ class Ambient:
         with _other_sessions.watching(tx) as self.sessions:
             yield
         self.uncommitted = _other_sessions.with_writes(self.sessions)
+        self.own = [other for other in self.uncommitted if other.is_own()]
         if self.flask.callers is None and not self.may_commit_later and self.has_unsaved_writes():
             raise (PermanentError if self.handler.kind is Kind.WITHOUT_TX else RuntimeError)(NOT_COMMITTED)
         if not self.uncommitted or not self.may_tear_down_early or not self.flask.is_current():
@@ -98,10 +100,7 @@ class Ambient:
         raise RuntimeError(ROLLED_BACK_BESIDE_TX)
 
     def has_unsaved_writes(self) -> bool:
-        """Call it in the call's thread. A transaction that has ended can no longer belong to another call."""
-        return any(
-            not other.is_committed and (other.is_ended or other.is_of_this_thread()) for other in self.uncommitted
-        )
+        return not all(other.is_committed for other in self.own)
 
     def roll_back_sessions(self) -> None:
         """Discard what the call has left uncommitted. Otherwise its retry would commit that too."""
@@ -113,10 +112,10 @@ class Ambient:
                 with suppress(Exception):  # a broken connection loses the writes too
                     session.rollback()
 
-    def warn_of_other_threads(self) -> None:
+    def warn_of_uncommitted(self) -> None:
         if self.handler.name not in _warned and not all(other.is_committed for other in self.uncommitted):
             _warned.add(self.handler.name)
-            log.warning(_IN_ANOTHER_THREAD, self.handler.name)
+            log.warning(_ELSEWHERE, self.handler.name)
 
 
 async def _roll_back_async(session: Any) -> None:

@@ -37,10 +37,15 @@ class Transaction:
         self.is_committed = False
         self.is_ended = False
         self.thread = threading.get_ident()
+        self.task = _current_task()
 
-    def is_of_this_thread(self) -> bool:
-        """Another thread, as of asyncio.to_thread, may by now use its session for another call."""
-        return self.thread == threading.get_ident()
+    def is_own(self) -> bool:
+        """Whether only the running call can still use it.
+
+        Another thread, as of asyncio.to_thread, may by now serve another call. A task that is running may yet commit.
+        """
+        is_left = self.task is None or self.task.done() or self.task is _current_task()
+        return is_left and self.thread == threading.get_ident()
 
     def after_execute(self, connection: Any, cursor: Any, statement: str, *_: object) -> None:
         sql = QUOTED_OR_COMMENT.sub(" ", statement)
@@ -83,7 +88,11 @@ def leave(sessions: Iterable[Any]) -> list[Any]:
 
 
 def _own(sessions: Iterable[Any]) -> list[Any]:
-    return [session for session in sessions if _KEY in session.info and session.info[_KEY].is_of_this_thread()]
+    return [session for session in sessions if _KEY in session.info and session.info[_KEY].is_own()]
+
+
+def _current_task() -> asyncio.Task[Any] | None:
+    return asyncio.current_task() if asyncio._get_running_loop() else None
 
 
 def _has_writes(session: Any) -> bool:

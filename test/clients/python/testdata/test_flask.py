@@ -10,8 +10,9 @@ import subprocess
 import threading
 import unittest
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, contextmanager, suppress
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
 from functools import partial
 from uuid import uuid4
 
@@ -644,6 +645,56 @@ class WithoutFlask(Case):
         self.assertEqual((self.handled(), len(self.lines)), (1, 1))
         self.assertIn("another thread", self.lines[0])
 
+    def test_a_task_that_outlives_the_call_keeps_its_session(self) -> None:
+        async def audit() -> None:
+            async with session() as own:
+                own.add(self.row())
+                await own.flush()
+                written.set()
+                await ended.wait()
+                await own.commit()
+
+        async def job(message: object) -> None:
+            tasks.append(asyncio.create_task(audit()))
+            await written.wait()
+
+        async def main() -> None:
+            await postrider.aio.work(self.topic.handle_without_tx(self.name)(job), database_url=URL, once=True)
+            ended.set()
+            await tasks[0]
+
+        session, written, ended, tasks = self.async_session(), asyncio.Event(), asyncio.Event(), []
+        self.send()
+        asyncio.run(main())
+        self.assertEqual((self.rows(), self.handled()), ([0], 1))
+
+    def test_a_commit_that_a_finished_task_has_forgotten_fails_the_call(self) -> None:
+        async def save() -> None:
+            session.add(self.row())
+
+        async def job(message: object) -> None:
+            await asyncio.create_task(save())
+
+        session = self.async_session()
+        self.send()
+        self.work_async(self.topic.handle_without_tx(self.name)(job))
+        self.expect_failure("transaction=Session")
+
+    def test_a_rollback_in_another_thread_does_not_fail_the_call(self) -> None:
+        @contextmanager
+        def meanwhile(call: postrider.Call) -> Iterator[None]:
+            yield
+            executor.submit(session.rollback).result()
+
+        def job(message: object) -> None:
+            executor.submit(copy_context().run, session.scalar, text("SELECT 1")).result()
+            executor.submit(session.add, self.row()).result()  # as another call does
+
+        session, executor = orm.scoped_session(orm.sessionmaker(engine)), self.enterContext(ThreadPoolExecutor(1))
+        self.send()
+        self.work(self.handler("handle_without_tx", job), middleware=[meanwhile])
+        self.assertEqual(self.handled(), 1)
+
     def test_a_retry_does_not_commit_what_failed_attempts_have_added(self) -> None:
         def save(succeeds: bool) -> None:
             if attempts:
@@ -691,10 +742,11 @@ class WithoutFlask(Case):
         self.send()
         self.work(self.topic.handle(self.name + "snooze")(snooze), transaction=session)
         self.assertEqual(self.lines, [])
-        self.work(self.topic.handle(self.name)(save), transaction=session)
+        self.work(self.topic.handle(self.name, start="beginning")(save), transaction=session)
         self.expect_failure("must not end the session")
         self.lines.clear()
-        self.work_async(self.topic.handle(self.name + "async")(save_async), transaction=async_session)
+        handler = self.topic.handle(self.name + "async", start="beginning")(save_async)
+        self.work_async(handler, transaction=async_session)
         self.expect_failure("must not end the session")
 
     def test_a_second_worker_cannot_give_a_name_to_another_function(self) -> None:
