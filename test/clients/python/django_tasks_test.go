@@ -24,7 +24,7 @@ func tasksProject(t *testing.T) project {
 func TestDjangoTasks(t *testing.T) {
 	check := func(t *testing.T, python, version string) {
 		p := tasksProject(t).with(searchPath(python))
-		p.says(t, "python -m django --version | sed 's/^/Django /'; python manage.py test task_cases deploy_cases", "Django "+version, "Ran 44 tests")
+		p.says(t, "python -m django --version | sed 's/^/Django /'; python manage.py test task_cases deploy_cases", "Django "+version, "Ran 45 tests")
 	}
 	t.Run("backport", func(t *testing.T) { check(t, pyclient.Python(t), "5.2.") })
 	t.Run("Django 6", func(t *testing.T) { check(t, pyclient.Django6(t), "6.") })

@@ -130,17 +130,27 @@ def refuse_others(found: Iterable[Entry]) -> None:
     running = [given for _, given in found if isinstance(given, Handler)]
     names = {handler.name for handler in running}
     taken = set(map(_subscription, running))
-    for path, handler in _loaded_handlers():
+    loaded = list(_loaded_handlers())
+    for path, handler in loaded:
         if _subscription(handler) in taken:
             continue
         advice = "import it in the module `handlers` of an installed app"
         if handler.name in names:
             raise ValueError(f"{path} is part of the route {handler.name!r}, but would not run: {advice}")
-        if all(map(_is_application, path.split(".")[:-1])):
+        is_consumer = any(_is_passed_to_once(where) for where, other in loaded if other is handler)
+        if not is_consumer and all(map(_is_application, path.split(".")[:-1])):
             raise ValueError(
                 f"the handler {path} would not run: {advice}, as with `from {' import '.join(path.rsplit('.', 1))}`. "
-                "If another worker runs it, pass this one's dotted paths and queues"
+                "If another worker runs it, pass this one's dotted paths and queues. "
+                "If only once() does, remove its decorator, and get the data with its topic's decode()"
             )
+
+
+def _is_passed_to_once(path: str) -> bool:
+    """Such a handler gets its messages from a webhook or a broker."""
+    module, _, name = path.rpartition(".")
+    source = "".join(linecache.getlines(getattr(sys.modules[module], "__file__", None) or ""))
+    return bool(re.search(rf"\bonce\((?:[^()]|\([^()]*\))*?\b{re.escape(name)}[,\s)]", source))
 
 
 def _subscription(handler: Handler) -> tuple[str, str, str]:

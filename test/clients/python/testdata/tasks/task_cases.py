@@ -340,6 +340,12 @@ class Configuration(SimpleTestCase):
         exec(str(caught.exception).split("`")[-2], vars(import_module("extra.handlers")))
         work_without_database()
 
+    def test_a_handler_that_a_view_passes_to_once_needs_no_worker(self) -> None:
+        view = "\ndef receive(message):\n    postrider.once(connections['default'], str('a'), message, handle)\n"
+        self.install({"views.py": declaring("a") + view})
+        import_module("extra.views")
+        work_without_database()
+
     def test_a_route_does_not_run_without_one_of_its_handlers(self):
         self.install({"views.py": declaring("mail", topic="refunds")})
         import_module("extra.views")
