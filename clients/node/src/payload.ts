@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
-import { dataOf, declaredNames, described, guarded, isCloudEvent } from './cloud-event.js';
+import { dataOf, described, guarded, isCloudEvent, readingOf } from './cloud-event.js';
 import { hasAllFields, Watch } from './dropped-fields.js';
 import { changedIntegers, isChangedInteger, type LongNumber, longNumbers } from './long-numbers.js';
 import { isStackOverflow, json, refuse } from './message.js';
@@ -16,7 +16,7 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-type Validated<Output> =
+export type Validated<Output> =
   { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
 interface Issue {
@@ -54,7 +54,9 @@ const arrivesAsString =
 const wouldBeSent =
   'which the message would still contain: pass only the declared fields, or declare the others. ' +
   'To send any field, use a schema that keeps unknown ones, such as z.looseObject';
-const forWholeEvent = 'for the whole event, use a schema such as z.object({ specversion: z.string(), data: Order })';
+const whichPart =
+  'give the topic a schema with the fields of the data, ' +
+  'or for the whole event one such as z.object({ specversion: z.string(), data: Order })';
 
 export class Codec {
   private readonly warnedFields = new Set<string>();
@@ -116,17 +118,19 @@ export class Codec {
   private async decodeEvent(text: string): Promise<unknown> {
     const { schema } = this;
     const event = { ...(this.parse(text) as object) };
-    const names = schema && (await declaredNames(event, (probe) => schema['~standard'].validate(probe)));
-    const part = names ? described(names, event) : 'data';
+    const reading = await readingOf(event, schema && ((value) => schema['~standard'].validate(value)));
+    const part = described(reading, event);
     if (part === 'event') return this.decode(text);
-    if (part === 'either')
-      throw this.undecodable(`the schema could describe the CloudEvent or its data: ${forWholeEvent}`);
+    if (part === 'either') throw this.undecodable(`the topic could describe the CloudEvent or its data: ${whichPart}`);
     const payload = dataOf(event, text);
     if (payload === undefined)
       throw this.undecodable('the payload is a CloudEvent without data: if its route has dataref, remove that');
     const data = await this.decode(payload);
-    if (schema) return data;
-    return guarded(data, () => this.undecodable(`this is the event's data already, so omit .data; ${forWholeEvent}`));
+    if (!reading.isOpen) return data;
+    const undeclared = Object.keys(event).filter((name) => !reading.names.has(name));
+    return guarded(data, undeclared, (name) =>
+      this.undecodable(`this is the event's data already, and has no field ${name}: ${whichPart}`),
+    );
   }
 
   private withExactIntegers(text: string, data: unknown): unknown {

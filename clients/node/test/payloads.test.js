@@ -102,7 +102,7 @@ describe('typed topics', () => {
     for (const [schema, members, data] of [
       [Id, plain, { id: '7' }],
       [undefined, plain, { id: '7' }],
-      [undefined, nested, { id: '7', user: 'ann', data: { id: '8' } }],
+      [Id, nested, { id: '7' }],
       [Id.loose(), plain, { id: '7' }],
       [z.record(z.string(), z.string()), plain, { id: '7' }],
       [z.array(z.coerce.bigint()), '"data":[9007199254740993]', [9007199254740993n]],
@@ -111,12 +111,22 @@ describe('typed topics', () => {
       [Event, plain, { id: 'event', data: { id: '7' } }],
       [z.preprocess((event) => event.data, Id), plain, { id: '7' }],
       [z.object({ specversion: z.string(), data: Id }), nested, { specversion: '1.0', data: { id: '7' } }],
+      [z.preprocess((event) => ({ ...event }), Event), plain, { id: 'event', data: { id: '7' } }],
+      [z.preprocess((event) => ({ ...event }), z.object({ specversion: z.string() })), nested, { specversion: '1.0' }],
+      [z.any().transform((event) => Object.hasOwn(event, 'data') && event.data), plain, { id: '7' }], // as Effect reads
     ]) assert.deepEqual(await decode(schema, members), data);
     await assert.rejects(decode(Event, nested), /specversion: z\.string/);
     await assert.rejects(decode(Note, '"data":{"user":"ann"}'), /specversion: z\.string/);
     await assert.rejects(decode(Id, '"dataref":"s3://shop/7"'), /without data/);
-    const withoutSchema = await decode(undefined, plain);
-    assert.throws(() => withoutSchema.data, /the event's data already/);
+    for (const open of [undefined, z.any(), z.record(z.string(), z.unknown()), Id.loose()]) {
+      await assert.rejects(decode(open, nested), /specversion: z\.string/);
+      const order = await decode(open, plain);
+      for (const name of ['data', 'type', 'source']) assert.throws(() => order[name], /the event's data already/);
+      order.source = 'import';
+      assert.deepEqual(order, { id: '7', source: 'import' });
+    }
+    assert.equal((await decode(Id.extend({ type: z.string().optional() }).loose(), plain)).type, undefined);
+    assert.deepEqual(await decode(Id.loose().readonly(), plain), { id: '7' });
   });
 
   test('a handler must take or ignore each type that its worker handles', async () => {

@@ -7,6 +7,11 @@ from typing import Any
 from . import _pydantic, _shapes
 from ._invalid import Invalid
 
+_EITHER = (
+    "is a CloudEvent, and the topic's type could describe it or its data: declare a class with the fields of the data, "
+    "or one with the fields `specversion: str` and `data`, which gets the whole event"
+)
+
 
 def is_cloud_event(content_type: str) -> bool:
     return content_type.lstrip().lower().startswith("application/cloudevents+json")
@@ -19,14 +24,13 @@ def part_for(shape: _shapes.Shape, event: Any, parse: Callable[[bytes], Any]) ->
     names = _declared_names(shape)
     if "specversion" in names:
         return event
+    if _fits_without_fields(shape, event):
+        raise Invalid(_EITHER)
     if names & {"data", "data_base64"}:  # both the event and its data can have such a field
         inner = event["data"] if isinstance(event.get("data"), dict) else {}
         has_own_data, has_other_field = "data" in inner, bool(names & inner.keys() - event.keys())
         if has_own_data != has_other_field:
-            raise Invalid(
-                "is a CloudEvent, and the topic's type could describe it or its data: "
-                "declare a type with the fields `specversion: str` and `data`, which gets the whole event"
-            )
+            raise Invalid(_EITHER)
         if not has_own_data:
             return event
     if "data" in event:
@@ -35,6 +39,24 @@ def part_for(shape: _shapes.Shape, event: Any, parse: Callable[[bytes], Any]) ->
         return parse(b64decode(event["data_base64"], validate=True))
     except KeyError, TypeError, ValueError:
         raise Invalid("is a CloudEvent without data: if its route has dataref, remove that") from None
+
+
+def _fits_without_fields(shape: _shapes.Shape, event: Any) -> bool:
+    """A type such as dict does not tell which part its handler expects."""
+    match shape:
+        case _shapes.Nullable():
+            return _fits_without_fields(shape.shape, event)
+        case _shapes.OneOf():
+            return any(_fits_without_fields(member, event) for member in shape.members)
+        case _shapes.Record():
+            return False
+        case _pydantic.Model() if _declared_names(shape) or not shape.kind.__pydantic_root_model__:
+            return False
+    try:
+        shape.decode(event)
+    except Invalid:
+        return False
+    return True
 
 
 def _declared_names(shape: _shapes.Shape) -> set[str]:

@@ -146,7 +146,7 @@ class WithoutDatabase(unittest.TestCase):
         plain, nested = {"id": "7"}, {"id": "7", "user": "ann", "data": {"id": "8"}}
         for kind, data, want in [
             (Id, plain, plain),
-            (dict, nested, nested),
+            (dict[str, str], plain, plain),
             (Cat, {"name": "Tom"}, Cat("Tom")),
             (Model, plain, Model(id="7")),
             (list[Decimal], [0.1], [Decimal("0.1")]),
@@ -162,6 +162,9 @@ class WithoutDatabase(unittest.TestCase):
         self.assertEqual(decode(Id, data_base64="eyJpZCI6IjcifQ=="), plain)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Event, data=nested)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data={"user": "ann"})
+        for kind in dict, Any, dict | None, Cat | dict, pydantic.RootModel[dict]:
+            with self.subTest(kind):
+                self.assertRaisesRegex(ValueError, "specversion: str", decode, kind, data={"name": "Tom"})
         self.assertRaisesRegex(ValueError, "without data", decode, Id, dataref="s3://shop/7")
 
     def test_a_handler_must_take_or_ignore_each_type_that_its_worker_handles(self):
