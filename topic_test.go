@@ -153,7 +153,7 @@ func TestATopicDecodesTheDataOfAStructuredCloudEvent(t *testing.T) {
 		"a list of long integers":      {fromEvent[[]int64](`"data":[9007199254740993]`), "[9007199254740993]"},
 		"base64":                       {fromEvent[Order](`"data_base64":"eyJpZCI6IjcifQ=="`), "{7 0}"},
 		"UnmarshalJSON for the data":   {fromEvent[checkedOrder](plain), "{{7 12}}"},
-		"data with its own field data": {fromEvent[note](nested), "{ann {8}}"},
+		"data with its own field data": {fromEvent[note](nested), "SpecVersion string"},
 		"the event":                    {fromEvent[event](plain), "{event {7}}"},
 		"UnmarshalJSON for the event":  {fromEvent[unwrappedOrder](plain), "{{7 12}}"},
 		"the event with specversion":   {fromEvent[versioned](nested), "{1.0 {ann {8}}}"},

@@ -60,8 +60,7 @@ export function described({ names, isOpen }: Reading, event: Members): 'event' |
   const hasOwnData = hasData(event.data);
   if (!names.has('data') && !names.has('data_base64')) return isOpen && hasOwnData ? 'either' : 'data';
   const hasOtherField = Object.keys(event.data ?? {}).some((name) => names.has(name) && !Object.hasOwn(event, name));
-  if (hasOwnData !== hasOtherField) return 'either';
-  return hasOwnData ? 'data' : 'event';
+  return hasOwnData || hasOtherField ? 'either' : 'event';
 }
 
 /** Returns the JSON of the event's data, with all digits of its numbers. `text` is the event's JSON. */

@@ -107,7 +107,6 @@ describe('typed topics', () => {
       [z.record(z.string(), z.string()), plain, { id: '7' }],
       [z.array(z.coerce.bigint()), '"data":[9007199254740993]', [9007199254740993n]],
       [Id, '"data_base64":"eyJpZCI6IjcifQ=="', { id: '7' }],
-      [Note, nested, { user: 'ann', data: { id: '8' } }],
       [Event, plain, { id: 'event', data: { id: '7' } }],
       [z.preprocess((event) => event.data, Id), plain, { id: '7' }],
       [z.object({ specversion: z.string(), data: Id }), nested, { specversion: '1.0', data: { id: '7' } }],
@@ -115,7 +114,7 @@ describe('typed topics', () => {
       [z.preprocess((event) => ({ ...event }), z.object({ specversion: z.string() })), nested, { specversion: '1.0' }],
       [z.any().transform((event) => Object.hasOwn(event, 'data') && event.data), plain, { id: '7' }], // as Effect reads
     ]) assert.deepEqual(await decode(schema, members), data);
-    await assert.rejects(decode(Event, nested), /specversion: z\.string/);
+    for (const schema of [Event, Note]) await assert.rejects(decode(schema, nested), /specversion: z\.string/);
     await assert.rejects(decode(Note, '"data":{"user":"ann"}'), /specversion: z\.string/);
     await assert.rejects(decode(Id, '"dataref":"s3://shop/7"'), /without data/);
     for (const open of [undefined, z.any(), z.record(z.string(), z.unknown()), Id.loose()]) {

@@ -35,11 +35,9 @@ func PartFor[T any](contentType string, payload []byte) ([]byte, error) {
 	case names["specversion"]:
 		return payload, nil
 	case names["data"] || names["data_base64"]: // both the event and its data can have such a field
-		hasOwnData, hasOtherField := event.dataHas(names)
-		if !hasOwnData && !hasOtherField {
+		if isUnclear = event.dataMayFit(names); !isUnclear {
 			return payload, nil
 		}
-		isUnclear = hasOwnData != hasOtherField
 	case t.Kind() != reflect.Struct:
 		_, isUnclear = event.decode(t) // a map, an interface or raw JSON
 	}
@@ -99,16 +97,16 @@ func (event members) decode(t reflect.Type) (value any, ok bool) {
 	return value, err == nil && json.Unmarshal(text, value) == nil
 }
 
-// dataHas reports whether the event's data has its own member data, and one of the names that the event lacks.
-func (event members) dataHas(names map[string]bool) (ownData, otherField bool) {
+// dataMayFit reports whether the event's data has its own member data, or one of the names that the event lacks.
+func (event members) dataMayFit(names map[string]bool) bool {
 	var inner members
 	_ = json.Unmarshal(event["data"], &inner) // only an object has members
 	for name := range inner {
-		name = strings.ToLower(name)
-		ownData = ownData || name == "data"
-		otherField = otherField || (names[name] && event[name] == nil)
+		if name = strings.ToLower(name); name == "data" || (names[name] && event[name] == nil) {
+			return true
+		}
 	}
-	return ownData, otherField
+	return false
 }
 
 func (event members) data() ([]byte, error) {

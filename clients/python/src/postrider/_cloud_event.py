@@ -28,11 +28,9 @@ def part_for(shape: _shapes.Shape, event: Any, parse: Callable[[bytes], Any]) ->
         raise Invalid(_EITHER)
     if names & {"data", "data_base64"}:  # both the event and its data can have such a field
         inner = event["data"] if isinstance(event.get("data"), dict) else {}
-        has_own_data, has_other_field = "data" in inner, bool(names & inner.keys() - event.keys())
-        if has_own_data != has_other_field:
+        if "data" in inner or names & inner.keys() - event.keys():
             raise Invalid(_EITHER)
-        if not has_own_data:
-            return event
+        return event
     if "data" in event:
         return event["data"]
     try:

@@ -150,7 +150,6 @@ class WithoutDatabase(unittest.TestCase):
             (Cat, {"name": "Tom"}, Cat("Tom")),
             (Model, plain, Model(id="7")),
             (list[Decimal], [0.1], [Decimal("0.1")]),
-            (Note, nested, {"user": "ann", "data": {"id": "8"}}),
             (Event, plain, {"id": "event", "data": plain}),
             (Event | Cat | None, plain, {"id": "event", "data": plain}),
             (Versioned, nested, {"specversion": "1.0", "data": plain}),
@@ -161,6 +160,7 @@ class WithoutDatabase(unittest.TestCase):
         self.assertEqual(decode(pydantic.RootModel[Aliased], data=plain).root.id, "event")
         self.assertEqual(decode(Id, data_base64="eyJpZCI6IjcifQ=="), plain)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Event, data=nested)
+        self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data=nested)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data={"user": "ann"})
         for kind in dict, Any, dict | None, Cat | dict, pydantic.RootModel[dict]:
             with self.subTest(kind):
