@@ -55,18 +55,21 @@ func TestNamesOfTheReleasedManual(t *testing.T) {
 	}
 }
 
-// pieceHeader makes a file of a block that has only declarations.
-const pieceHeader = `package piece
-
-import (
-	"context"
-	"encoding/json"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/postrider/postrider"
-)
-`
+// asFile makes a file of a block that has only declarations.
+func asFile(block string) string {
+	file := "package piece\n\n"
+	for name, imported := range map[string]string{
+		"context": "context", "json": "encoding/json", "sentry": "github.com/getsentry/sentry-go",
+		"pgx": "github.com/jackc/pgx/v5", "pgxpool": "github.com/jackc/pgx/v5/pgxpool",
+		"postrider": "github.com/postrider/postrider", "outbox": "github.com/postrider/postrider/outbox",
+		"inbox": "github.com/postrider/postrider/inbox",
+	} {
+		if strings.Contains(block, name+".") {
+			file += fmt.Sprintf("import %q\n", imported)
+		}
+	}
+	return file + block
+}
 
 // The Go examples of the latest release's manual compile in an application, which cannot import internal packages.
 // test/docs compiles the pieces that today's manual still has.
@@ -91,7 +94,7 @@ func TestExamplesOfTheReleasedManual(t *testing.T) {
 			writeFile(t, folder, "main.go", firstProgram)
 			writeFile(t, folder, "block.go", block)
 		default:
-			writeFile(t, folder, "block.go", pieceHeader+block)
+			writeFile(t, folder, "block.go", asFile(block))
 		}
 	}
 	root, err := filepath.Abs("../..")

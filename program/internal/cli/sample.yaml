@@ -76,7 +76,7 @@ routes:
     #consumers: [{name: billing, inbox: "sqlite:billing.db", since: 2026-11-30}]
     #consumers: [{name: mail, inbox_file: url.txt, topics: [orders], ignore: [order.refunded]}]
     #consumers: [{name: tax, inbox_file: url.txt, inbox_schema: tax, inbox_retention: 720h}]
-    retry:                   # if none is set, a message that would block its key gets 25 attempts in 13 hours
+    retry:                   # if unset: 25 attempts before a key is blocked
       #max_attempts: 10      # if unset, 401 and 403 count only after a day
       #initial: 1s           # first backoff delay
       #factor: 2             # backoff multiplier
