@@ -76,10 +76,7 @@ routes:
     #consumers: [{name: billing, inbox: "sqlite:billing.db", since: 2026-11-30}]
     #consumers: [{name: mail, inbox_file: url.txt, topics: [orders], ignore: [order.refunded]}]
     #consumers: [{name: tax, inbox_file: url.txt, inbox_schema: tax, inbox_retention: 720h}]
-    retry:                   # if unset: 25 attempts before a key is blocked
-      #max_attempts: 10      # if unset, 401 and 403 count only after a day
-      #initial: 1s           # first backoff delay
-      #factor: 2             # backoff multiplier
-      #max: 5m               # maximum delay
-      #jitter: 0.2           # up to 20 % longer or shorter, at random
+    # Without retry, a message gets 25 attempts in 13 hours before it blocks its key.
+    # Without max_attempts, 401 and 403 count only after a day.
+    #retry: {max_attempts: 10, initial: 1s, factor: 2, max: 5m, jitter: 0.2}
   - {name: audit, topics: ["**"], to: sns://audit.fifo}

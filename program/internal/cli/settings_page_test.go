@@ -244,7 +244,7 @@ func TestSampleFile(t *testing.T) {
 	for _, r := range settings {
 		key := r.key()[strings.LastIndex(r.key(), ".")+1:]
 		before := `^[ #-]*(\{)?`
-		if section, _, _ := strings.Cut(r.key(), "."); slices.Contains([]string{"large_payloads", "wal", "consumers", "schedules"}, section) { // they stand in one line
+		if section, _, _ := strings.Cut(r.key(), "."); slices.Contains([]string{"large_payloads", "wal", "consumers", "schedules", "retry"}, section) { // they stand in one line
 			before = `^ *#` + section + `: \[?\{(.*, )?`
 		}
 		if key != "" && !regexp.MustCompile(`(?m)`+before+key+`: `).MatchString(sample) {
