@@ -1,6 +1,10 @@
 package outboxtest_test
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/postrider/postrider/internal/defaults"
+)
 
 // scenario is a case of the section "helpers" in clients/vectors.json, which explains the fields.
 type scenario struct {
@@ -8,6 +12,9 @@ type scenario struct {
 	options  options
 	outcomes map[string][]string
 	steps    []step
+
+	// forRelay states a default that the relay has only without any retry option, and so never without jitter.
+	forRelay options
 }
 
 type options struct {
@@ -89,8 +96,9 @@ var scenarios = []scenario{
 	{
 		name:     "the default delays and attempts if a failure would block the key",
 		outcomes: errorsOf("a1", 26),
+		forRelay: options{MaxAttempts: defaults.BlockingMaxAttempts, RetryMax: defaults.BlockingRetryMax.Seconds()},
 		steps: slices.Concat(afterDelays(1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 3600),
-			slices.Repeat([]step{{Advance: 60 * minute}}, 12)),
+			slices.Repeat([]step{{Advance: 61 * minute}}, 12)),
 	},
 	{
 		name:     "the default longest delay",

@@ -28,7 +28,9 @@ import (
 func TestVectors(t *testing.T) {
 	var cases []vectors.Case
 	for _, s := range scenarios {
-		want := play(t, s, startRelay)
+		stated := s
+		stated.options = cmp.Or(s.forRelay, s.options)
+		want := play(t, stated, startRelay)
 		for i, got := range play(t, s, startWorker) {
 			if !slices.Equal(got.Calls, want[i].Calls) || !slices.Equal(got.Failed, want[i].Failed) {
 				t.Errorf("%s, step %d: the Worker calls %q and fails %q, the relay %q and %q",
@@ -49,6 +51,7 @@ type writer func(step)
 func startRelay(t *testing.T, route relay.Route) (writer, advancer) {
 	store := memstore.New(memstore.Options{Shards: 1})
 	const poll = 50 * time.Millisecond
+	route.Retry.Jitter = -1
 	r, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{route}, MaxPollInterval: poll, Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
 	ended := make(chan error)
@@ -105,7 +108,7 @@ func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Se
 
 func (o options) route(handler outbox.Publisher) relay.Route {
 	route := relay.Route{Name: "steps", Topics: []string{"steps"}, Publisher: handler, Retry: relay.RetryPolicy{
-		MaxAttempts: o.MaxAttempts, Initial: seconds(o.RetryInitial), Factor: o.RetryFactor, Max: seconds(o.RetryMax), Jitter: -1,
+		MaxAttempts: o.MaxAttempts, Initial: seconds(o.RetryInitial), Factor: o.RetryFactor, Max: seconds(o.RetryMax),
 	}}
 	if o.Order == "none" {
 		route.Order = relay.OrderNone

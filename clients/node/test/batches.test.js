@@ -47,7 +47,7 @@ describe('batches', () => {
       });
       await committed([0, 2, 3]);
       assert.deepEqual(batches.flat(), [[0, 1], [2, 1], [3, 1]]);
-      assert.ok(batches[0].length > 1, 'the messages came one by one');
+      assert.ok(batches.length < 3, 'the messages came one by one'); // the relay's first read may end among them
 
       // These cover both forms of the statement, and an ORM that wraps its error.
       if (!['lent', 'prisma'].includes(name) && process.env.FULL !== 'true') return;

@@ -268,8 +268,8 @@ describe('recipes', () => {
     const server = createServer((await import('./hooks.mjs')).hooks(pool, [secret])).listen(0, '127.0.0.1');
     t.after(() => server.close());
     await once(server, 'listening');
-    const to = `http://127.0.0.1:${server.address().port}/#secret_file=hook.key&allow=127.0.0.1`;
-    for (const route of ['first', 'second']) await cli(databaseUrl, 'relay', '--once', '--timeout', '5m', '--route', route, '--to', to);
+    const to = (route) => `http://127.0.0.1:${server.address().port}/?${route}#secret_file=hook.key&allow=127.0.0.1`;
+    for (const route of ['first', 'second']) await cli(databaseUrl, 'relay', '--once', '--timeout', '5m', '--route', route, '--to', to(route));
     assert.deepEqual(await column('SELECT id FROM orders JOIN invoices ON order_id = id WHERE length(id) > 1'), [id]);
   });
 });
