@@ -27,7 +27,7 @@ func TestMessagesFollowTheirCommitsThroughASplit(t *testing.T) {
 		l := ledger.New(t, s.url(superuser), s.url(application))
 		l.Ways = append(l.Ways, insertForFourShards)
 		start := func(source string) *programs.Process {
-			return s.start(relay, "relay --http off --lease 2m --to "+l.To+" --source "+source)
+			return s.start(relay, "relay --http off --lease 2m --change-route --to "+l.To+" --source "+source)
 		}
 		var keys []string
 		for shard := range 8 {

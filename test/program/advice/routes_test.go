@@ -109,6 +109,22 @@ func routeIncidents() []incident {
 			shows: map[string][]string{"list --route --state retrying": {"bad-1", "the order is locked"}},
 		},
 		{
+			name: "a long retry, and a later message waits", problem: onShop(admin.KindRetrying),
+			stage: func(f *fixture) {
+				reject(errRetryable, retrying)(f)
+				f.write(outbox.Message{Topic: "orders", Key: "bad-1", Type: later})
+				f.await(states{"shop/bad-1/later": outbox.StateBlocked, bystander + "/bad-1/later": outbox.StateBlocked})
+				f.exec(`UPDATE postrider_parked SET attempts = 10, due = changed_at + 3600000000 WHERE route = 'shop' AND state = 'retrying'`)
+			},
+			shows: map[string][]string{"keys --route": {"bad-1", "postrider release"}, "list --route --state retrying": {"blocks its key"}},
+			fixes: map[string]fix{
+				"retry --route --state retrying": {before: fixCause, changes: states{"shop/bad-1": sent, "shop/bad-1/later": sent}},
+				"release --route --state retrying": {
+					before: fixCause, changes: states{"shop/bad-1": failed, "shop/bad-1/later": sent}, raises: []problem{onShop(admin.KindFailed)},
+				},
+			},
+		},
+		{
 			name: "snoozed", stage: reject(outbox.Snooze(time.Hour, nil), retrying), problem: onShop(admin.KindRetrying),
 			shows: map[string][]string{"list --route --state retrying --wide": {"bad-1"}},
 		},
