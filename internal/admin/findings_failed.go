@@ -34,7 +34,7 @@ func (r routeCheck) failed() []Finding {
 	case f.Reason == waits.Incomplete: // once these are gone, the other failures get their steps
 		selection := "--state failed " + cmdline.Flag("error", errortext.PartlyCommitted)
 		f.advise(r.command("list", selection, "shows the messages whose handler has committed only a part of its work"),
-			r.command("discard", selection, "after you have completed their work by hand: the later messages of their keys continue"))
+			r.command("discard", selection, "after you have completed their work by hand: they are never handled again, and the later messages of their keys continue"))
 	case r.Held.Keys > 0:
 		f.advise(
 			r.command("list", "--state failed", "shows the messages and their errors"),
@@ -82,14 +82,14 @@ func (r routeCheck) retriedAfterError(c StateCount) Finding {
 	if r.Paused || r.Orphaned {
 		f.Title = messagesAre(r.rejected(), c.AtLeast) + " waiting to be retried after an error"
 	}
+	f.Title += r.HeldByRetries.titleEnd(r.rejected())
 	snoozed := ""
 	if c.Snoozed > 0 {
 		snoozed = phrase.Number(c.Snoozed) + phrase.Choose(c.Snoozed, " more is", " more are") + " snoozed."
 	}
 	f.describe(r.oldestWaits(c), phrase.Figure(snoozed), r.blocked(), phrase.Fact("A message that uses up its attempts is kept as failed."))
-	if held := r.HeldByRetries; held.Keys > 0 {
+	if r.HeldByRetries.Keys > 0 {
 		f.Bad = true
-		f.Title += held.titleEnd(r.rejected())
 		f.advise(
 			r.command("keys", "", "shows the blocked keys, and how to free a single one"),
 			r.command("list", "--state retrying", "shows the messages, their errors and their next attempts"),

@@ -16,6 +16,7 @@ var ownBegins = map[string]int{
 	"program/internal/database/pgdb/session.go":  1, // it locks nothing
 	"program/internal/database/sqlite/sqlite.go": 1, // SQLite
 	"program/internal/fleet/pool.go":             2, // it passes calls on
+	"program/internal/worker/parent.go":          1, // a line of the protocol
 	"internal/postgres/admin_audit.go":           1, // a savepoint
 	"internal/postgres/history.go":               2, // it passes calls on
 	"store/pgstore/inbox.go":                     1, // it runs a user's handler

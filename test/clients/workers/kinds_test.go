@@ -97,7 +97,7 @@ func TestCallThatSucceedsWhileTheParentIsBlockedIsNotRepeated(t *testing.T) {
 	first := c.expect("deliver")
 	c.blocked.Store(true)
 	programs.Eventually(t, "the child releases its shards", nil, func() error {
-		return programs.Unless(strings.Contains(c.log.String(), "released its shards"), "it has not")
+		return programs.Unless(strings.Contains(c.log.String(), "handed its shards over"), "it has not")
 	})
 	d.await(0, "SELECT count(*) FROM @cursor WHERE lease_until > now()")
 	c.blocked.Store(false)
