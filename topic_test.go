@@ -164,6 +164,7 @@ func TestATopicDecodesTheDataOfAStructuredCloudEvent(t *testing.T) {
 		"no data":                      {fromEvent[Order](`"dataref":"s3://shop/7"`), "without data"},
 		"a type that fits both":        {fromEvent[event](nested), "SpecVersion string"},
 		"a field data that is omitted": {fromEvent[note](`"data":{"user":"ann"}`), "SpecVersion string"},
+		"a field data, and base64":     {fromEvent[note](`"data_base64":"eyJpZCI6IjcifQ=="`), "SpecVersion string"},
 		"a map":                        {fromEvent[map[string]any](plain), "SpecVersion string"},
 		"raw JSON":                     {fromEvent[json.RawMessage](plain), "SpecVersion string"},
 	} {

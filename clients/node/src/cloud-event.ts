@@ -60,7 +60,8 @@ export function described({ names, isOpen }: Reading, event: Members): 'event' |
   const hasOwnData = hasData(event.data);
   if (!names.has('data') && !names.has('data_base64')) return isOpen && hasOwnData ? 'either' : 'data';
   const hasOtherField = Object.keys(event.data ?? {}).some((name) => names.has(name) && !Object.hasOwn(event, name));
-  return hasOwnData || hasOtherField ? 'either' : 'event';
+  const missesBase64 = 'data_base64' in event && !names.has('data_base64');
+  return hasOwnData || hasOtherField || missesBase64 ? 'either' : 'event';
 }
 
 /** Returns the JSON of the event's data, with all digits of its numbers. `text` is the event's JSON. */

@@ -55,7 +55,7 @@ const wouldBeSent =
   'which the message would still contain: pass only the declared fields, or declare the others. ' +
   'To send any field, use a schema that keeps unknown ones, such as z.looseObject';
 const whichPart =
-  'give the topic a schema with the fields of the data, ' +
+  'give the topic a schema with the fields of the data, unless one is named data, ' +
   'or for the whole event one such as z.object({ specversion: z.string(), data: Order })';
 
 export class Codec {

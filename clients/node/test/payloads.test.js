@@ -116,6 +116,7 @@ describe('typed topics', () => {
     ]) assert.deepEqual(await decode(schema, members), data);
     for (const schema of [Event, Note]) await assert.rejects(decode(schema, nested), /specversion: z\.string/);
     await assert.rejects(decode(Note, '"data":{"user":"ann"}'), /specversion: z\.string/);
+    await assert.rejects(decode(Note, '"data_base64":"eyJpZCI6IjcifQ=="'), /specversion: z\.string/);
     await assert.rejects(decode(Id, '"dataref":"s3://shop/7"'), /without data/);
     for (const open of [undefined, z.any(), z.record(z.string(), z.unknown()), Id.loose()]) {
       await assert.rejects(decode(open, nested), /specversion: z\.string/);

@@ -98,7 +98,11 @@ func (event members) decode(t reflect.Type) (value any, ok bool) {
 }
 
 // dataMayFit reports whether the event's data has its own member data, or one of the names that the event lacks.
+// It also may if it is in base64, which the type would not read.
 func (event members) dataMayFit(names map[string]bool) bool {
+	if event["data_base64"] != nil && !names["data_base64"] {
+		return true
+	}
 	var inner members
 	_ = json.Unmarshal(event["data"], &inner) // only an object has members
 	for name := range inner {

@@ -9,7 +9,7 @@ from ._invalid import Invalid
 
 _EITHER = (
     "is a CloudEvent, and the topic's type could describe it or its data: declare a class with the fields of the data, "
-    "or one with the fields `specversion: str` and `data`, which gets the whole event"
+    "unless one is named data, or one with the fields `specversion: str` and `data`, which gets the whole event"
 )
 
 
@@ -28,7 +28,8 @@ def part_for(shape: _shapes.Shape, event: Any, parse: Callable[[bytes], Any]) ->
         raise Invalid(_EITHER)
     if names & {"data", "data_base64"}:  # both the event and its data can have such a field
         inner = event["data"] if isinstance(event.get("data"), dict) else {}
-        if "data" in inner or names & inner.keys() - event.keys():
+        misses_base64 = "data_base64" in event.keys() - names
+        if misses_base64 or "data" in inner or names & inner.keys() - event.keys():
             raise Invalid(_EITHER)
         return event
     if "data" in event:

@@ -161,6 +161,7 @@ class WithoutDatabase(unittest.TestCase):
         self.assertEqual(decode(Id, data_base64="eyJpZCI6IjcifQ=="), plain)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Event, data=nested)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data=nested)
+        self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data_base64="eyJpZCI6IjcifQ==")
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data={"user": "ann"})
         for kind in dict, Any, dict | None, Cat | dict, pydantic.RootModel[dict]:
             with self.subTest(kind):
