@@ -33,7 +33,7 @@ func fixOf(text string, command func(words string) string) string {
 	case NoTables:
 		return "check the database's URL and the user's privileges with " + command("doctor")
 	case UnknownRepeats:
-		return CheckDatabase(command) + "; a route or handler with the setting start or continue needs no check"
+		return CheckDatabase(command) + "; a route or handler with the setting start needs no check"
 	case databaseUnreachable:
 		return "check the database and the network; the relay reconnects automatically"
 	}
