@@ -110,7 +110,7 @@ func (d *destination) describeRefusal(f health.Refusal, it *item, cause health.C
 	f.Unsent = outbox.IsUnsent(err)
 	f.Demoted = it.isDemoted()
 	// A user who has set MaxAttempts, even to its default, wants a 401 or 403 to count at once.
-	f.Denied = contract.IsDenied(err) && !d.r.relay.explicit.routes[d.r.Name].maxAttempts
+	f.Denied = contract.IsDenied(err) && !d.r.explicit.maxAttempts
 	return f
 }
 

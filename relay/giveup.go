@@ -25,11 +25,16 @@ func (r *route) givesUp(m *outbox.Message) bool {
 	return r.hasGiveUp != nil && m.ContentType != stored.ErasedContentType && r.hasGiveUp(contract.EventOf(m))
 }
 
+// endsInGiveUp reports whether the message's last attempt is that of a give-up function, which another worker may have.
+func (r *route) endsInGiveUp(d *storage.Delivery) bool {
+	return d.GiveUp != nil || r.givesUp(&d.Message)
+}
+
 // maxAttempts returns the attempts of a message, including that of its give-up function.
 func (w *worker) maxAttempts(d *storage.Delivery) int {
 	r := w.r
 	switch {
-	case d.GiveUp != nil || r.givesUp(&d.Message):
+	case r.endsInGiveUp(d):
 		return r.Retry.MaxAttempts + 1
 	case d.Again && w.trials != nil && w.trials.crashes >= r.Retry.MaxAttempts:
 		return r.Retry.MaxAttempts // a long retry is for outages. More crashes would only keep the process down

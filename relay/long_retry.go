@@ -13,13 +13,13 @@ import (
 
 // retriesLong reports whether the route has that default.
 func (r *route) retriesLong() bool {
-	return r.keyed && r.OnFailure == Hold && !r.hasRetryOption
+	return r.keyed && r.OnFailure == Hold && !r.explicit.retry
 }
 
 // retryPolicyOf returns the attempts and waits of one message.
 func (r *route) retryPolicyOf(d *storage.Delivery) RetryPolicy {
 	policy := r.Retry
-	if !r.retriesLong() || d.GiveUp != nil || r.givesUp(&d.Message) {
+	if !r.retriesLong() || r.endsInGiveUp(d) {
 		return policy
 	}
 	if failure := (storage.Outcome{Delivery: *d, State: outbox.StateFailed}); failure.Closes(true) {

@@ -25,7 +25,7 @@ import (
 func (r *route) begin(ctx context.Context) bool {
 	relay := r.relay
 	r.findOtherInboxes(ctx)
-	if !relay.explicit.routes[r.Name].start && r.To != coverage.Stdout { // also with Continue, which may be misspelled
+	if !r.explicit.start && r.To != coverage.Stdout { // also with Continue, which may be misspelled
 		r.checkName(ctx)
 	}
 	r.nameChecked.Store(true)

@@ -1,7 +1,7 @@
 // Finds the TLS options of the application's driver. Few libraries document these properties, so each is optional.
 // Each function returns false if the driver asks for no more than the URL does, and undefined if it is hidden.
 
-import { has } from './drivers.js';
+import { has, isPrisma } from './drivers.js';
 import { nativePoolOf } from './mikro-orm.js';
 import { poolKind } from './pool.js';
 import { behindDrizzle } from './session.js';
@@ -22,7 +22,6 @@ interface BunOptions {
 }
 
 interface Shapes {
-  $queryRawUnsafe?: unknown;
   _engineConfig?: { adapter?: { adapterName?: string; externalPool?: object | null; config?: PgConfig } };
   getTransactionContext?(): unknown;
   client?: { transacting?: boolean; acquireConnection(): Promise<unknown> };
@@ -66,7 +65,7 @@ export function sslOfConnection(candidate: unknown): DriverSsl | false | undefin
 export async function sslOfTransaction(tx: unknown): Promise<DriverSsl | false | null | undefined> {
   const shape = tx as Shapes;
   // Prisma comes first: it has a property for each model, and a model can have any name.
-  if (has(shape.$queryRawUnsafe)) return sslOfPrisma(shape);
+  if (isPrisma(shape)) return sslOfPrisma(shape);
   const pool = await nativePoolOf(tx);
   if (pool) return sslOfPool(pool);
   if (shape.getTransactionContext) return sslOfTransaction(shape.getTransactionContext() ?? {}); // MikroORM 6

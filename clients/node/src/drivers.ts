@@ -78,7 +78,7 @@ interface Shapes {
 export function driverOf(db: unknown): Driver {
   const d = (db ?? {}) as Required<Shapes>;
   // Prisma comes first: it has a property for each model, and a model can have any name.
-  if (has(d.$queryRawUnsafe)) return driver((sql, params) => d.$queryRawUnsafe(sql, ...params), has(d.$connect));
+  if (isPrisma(d)) return driver((sql, params) => d.$queryRawUnsafe(sql, ...params), has(d.$connect));
   if (has(d.getTransactionContext)) return driverOf(d.getTransactionContext() ?? d.getKnex?.() ?? d.getKysely?.());
   if (has(d.afterCommit)) return driver(sequelize(d.sequelize, d), Boolean(d.finished));
   if (has(d.getDialect)) return driver(sequelize(db as Sequelize), true);
@@ -133,6 +133,10 @@ const sequelize =
     (await db.query(sql, { transaction, raw: true, type: 'RAW', ...(bind.length > 0 && { bind }) }))[0];
 
 export const has = (method: unknown): boolean => typeof method === 'function';
+
+/** Is true for Prisma's client and for its transactions. */
+export const isPrisma = (db: unknown): boolean =>
+  has((db as { $queryRawUnsafe?: unknown } | undefined)?.$queryRawUnsafe);
 
 export function refuseOnMysql(): never {
   throw new TypeError(`postrider: on MySQL and MariaDB the first argument must come from mysql2, Prisma or @mikro-orm/mysql. Pass the transaction's mysql2 connection:

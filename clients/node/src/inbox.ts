@@ -1,10 +1,10 @@
 import { rememberDatabase } from './addresses.js';
 import { databaseOf } from './database.js';
-import type { Options, Transaction } from './drivers.js';
+import { isPrisma, type Options, type Transaction } from './drivers.js';
 import { survived } from './errors.js';
 import { isInboxRetention } from './handler-options.js';
 import { column, refuse, uuid } from './message.js';
-import { isPrisma, timeoutHarm } from './prisma.js';
+import { timeoutHarm } from './prisma.js';
 import { isTracked, tracked, tracking } from './unfinished.js';
 
 // The transactions in which a handler runs. Two at once would roll back each other's savepoint.

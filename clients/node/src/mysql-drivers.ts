@@ -1,7 +1,7 @@
 // Runs a statement with mysql2, or with Prisma or MikroORM on MySQL. A savepoint proves that a
 // transaction is open: outside of one, the server cannot release it.
 
-import { has, refuseOnMysql } from './drivers.js';
+import { has, isPrisma, refuseOnMysql } from './drivers.js';
 import { errorCode } from './errors.js';
 import { type EntityManager, flush } from './mikro-orm.js';
 
@@ -77,7 +77,7 @@ interface MikroOrm extends EntityManager {
 
 export function mysqlDriverOf(db: unknown): MysqlDriver | undefined {
   const d = (db ?? {}) as Mysql2 & Prisma & MikroOrm;
-  if (has(d.$queryRawUnsafe)) return d._activeProvider === 'mysql' ? prisma(d) : undefined;
+  if (isPrisma(d)) return d._activeProvider === 'mysql' ? prisma(d) : undefined;
   if (has(d.getTransactionContext)) {
     if (has(d.getKysely)) return d.getPlatform().getDefaultClientUrl().startsWith('mysql:') ? mikroOrm7(d) : undefined;
     const client = (d.getTransactionContext() ?? d.getKnex?.())?.client;

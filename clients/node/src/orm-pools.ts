@@ -1,7 +1,7 @@
 // Finds the pool behind another library's transaction. Few libraries document these properties, so each is optional.
 
 import { sizeOf } from './budget.js';
-import { has } from './drivers.js';
+import { has, isPrisma } from './drivers.js';
 import { nativePoolOf } from './mikro-orm.js';
 import { behindDrizzle, connectionOf } from './session.js';
 
@@ -13,7 +13,6 @@ export interface OrmPool {
 }
 
 interface Shapes {
-  $queryRawUnsafe?: unknown;
   _engineConfig?: { adapter?: PrismaAdapter };
   getTransactionContext?(): unknown;
   client?: KnexClient;
@@ -46,7 +45,7 @@ const defaultSizeOfPg = 10;
 export async function ormPoolOf(tx: unknown): Promise<OrmPool | undefined> {
   const shape = tx as Shapes;
   // Prisma comes first: it has a property for each model, and a model can have any name.
-  if (has(shape.$queryRawUnsafe)) return ofPrisma(shape._engineConfig?.adapter);
+  if (isPrisma(shape)) return ofPrisma(shape._engineConfig?.adapter);
   const native: { pool?: object } | undefined = await nativePoolOf(tx);
   if (native) return { identity: native.pool ?? native, size: sizeOf(native) }; // mysql2/promise wraps its pool
   if (shape.getTransactionContext) return ormPoolOf(shape.getTransactionContext() ?? {}); // MikroORM 6 runs on Knex

@@ -1,7 +1,7 @@
 // Keeps Prisma's own timeout away from handlers. When it ends a transaction, by default after 5 s, the rest of
 // a nested write commits outside of it: https://github.com/prisma/orm/issues/29762
 
-import { has } from './drivers.js';
+import { has, isPrisma } from './drivers.js';
 import { refuse } from './message.js';
 
 /** A client of Prisma, also an extended one. A transaction has no `$connect`. */
@@ -14,10 +14,6 @@ export interface PrismaClient<Tx> {
 export const unlimited = { maxWait: 60_000, timeout: 2 ** 31 - 1 };
 
 export const timeoutHarm = "after Prisma's own timeout, a part of the handler could commit outside its transaction";
-
-/** Is true for a client and for its transactions. */
-export const isPrisma = (db: unknown): boolean =>
-  has((db as { $queryRawUnsafe?: unknown } | undefined)?.$queryRawUnsafe);
 
 export const isPrismaClient = (db: unknown): db is PrismaClient<unknown> =>
   isPrisma(db) && has((db as PrismaClient<unknown>).$connect);

@@ -1,6 +1,6 @@
 // The database session behind a handler's transaction: how it ends, and how to end it.
 
-import { driverOf, has } from './drivers.js';
+import { driverOf, has, isPrisma } from './drivers.js';
 import { causesOf, errorCode, hasSqlState } from './errors.js';
 import { type Connection, disconnect, loanOf } from './loan.js';
 import { mysqlDriverOf } from './mysql-drivers.js';
@@ -35,7 +35,7 @@ export function closeSession(tx: unknown, reason: unknown): boolean {
  */
 export function prepareForTermination(tx: unknown, pool: object | undefined): string | undefined {
   const shape = tx as Record<string, unknown>;
-  if (connectionOf(tx) || has(shape.$queryRawUnsafe)) return undefined;
+  if (connectionOf(tx) || isPrisma(tx)) return undefined;
   if (has(shape.escapeLiteral ?? shape.escapeId)) return 'take the connection from a pool';
   if (isOnPostgresJs3(tx)) return 'upgrade postgres.js to version 4';
   const isKysely = has(shape.executeQuery);

@@ -13,9 +13,8 @@ from ._after_import import after_import
 # The identity maps of sessions that have committed. close() has no event, but it replaces the map, so a session that is
 # closed and used for the next request starts anew.
 _committed: WeakSet[Any] = WeakSet()
-_intended: WeakSet[Any] = (
-    WeakSet()
-)  # transactions after a commit that may have sent no write, and yet do more than read
+# Transactions after a commit that may have sent no write, and yet do more than read.
+_intended: WeakSet[Any] = WeakSet()
 
 
 def refusal(*, is_async: bool) -> str:
