@@ -85,7 +85,7 @@ func (l *loader) cron(v value) string {
 	expression, err := cron.ParseExpression(text)
 	if err != nil {
 		mend := "write five fields, such as " + cronExample
-		if v.shown == v.text { // the reason may quote the value
+		if v.shown == v.text || errors.Is(err, cron.ErrAmbiguous) { // the reason may quote the value, and a wrong one may be a secret
 			mend = Redact(cmp.Or(errors.Unwrap(err), err).Error())
 		}
 		l.bad(v, quote(v.shown)+" is not a usable cron expression", mend)
@@ -96,7 +96,13 @@ func (l *loader) cron(v value) string {
 func (l *loader) timeZone(v value) string {
 	const example = "a name of the IANA database, such as Europe/Berlin or UTC"
 	name := l.str(v, "UTC", example)
-	if _, err := cron.LoadZone(name); err != nil {
+	zone, err := cron.LoadZone(name)
+	if err == nil {
+		return zone.String()
+	}
+	if notPlace, ok := errors.AsType[*cron.NotAPlaceError](err); ok {
+		l.bad(v, quote(v.shown)+" is not a place", notPlace.Advice)
+	} else {
 		l.bad(v, quote(v.shown)+" is not a known time zone", "write "+example)
 	}
 	return name

@@ -17,6 +17,7 @@ schedules:
   - topic: digest
     cron: ${WHEN}
   - {topic: digest, cron: "@daily", time_zone: UTC}
+  - {topic: digest, cron: "@Daily", time_zone: utc}
 `, "WHEN=@daily")
 	want := []relay.Schedule{
 		{Topic: "cleanup", Cron: "0 3 * * *", TimeZone: "Europe/Berlin", Type: "nightly"},
@@ -34,6 +35,9 @@ func TestBadSchedules(t *testing.T) {
 		`{topic: a, cron: "0 0 30 2 *"}`:                "it has no time",
 		`{topic: a, cron: "${SECRET}"}`:                 `"${SECRET}" is not a usable cron expression; write five fields`,
 		`{topic: a, cron: "@daily", time_zone: Berlin}`: `2:43: schedules[0].time_zone: "Berlin" is not a known time zone; write a name`,
+		`{topic: a, cron: "@daily", time_zone: EST}`:    `2:43: schedules[0].time_zone: "EST" is not a place; write "America/New_York" for`,
+		`{topic: a, cron: "0 8 ? * 3"}`:                 `or "0 8 ? * TUE" if Sunday is 1`,
+		`{topic: a, cron: "${WHEN}"}`:                   `write "0 4 15 * *" for`,
 		`{cron: "@daily"}`:                              "2:5: schedules[0]: has no topic; write",
 		`{topic: a}`:                                    "2:5: schedules[0]: has no cron; write",
 		`{topic: "a.*", cron: "@daily"}`:                "schedules[0].topic: cannot be a pattern",
@@ -46,7 +50,7 @@ func TestBadSchedules(t *testing.T) {
 		"{topic: a, cron: '@daily'}\n  - {topic: a, cron: '@hourly'}":         "3:5: schedules[1]: its topic has a different schedule in line 2; keep one",
 		"{topic: a, cron: '@daily', type: " + strings.Repeat("x", 1000) + "}": "schedules[0].type: has more than",
 	} {
-		_, err := Load(Input{Environ: []string{"SECRET=hunter2 * * * *"}, ReadFile: files(map[string]string{DefaultFile: "schedules:\n  - " + entry + "\n"})})
+		_, err := Load(Input{Environ: []string{"SECRET=hunter2 * * * *", "WHEN=0 4 15 * */1"}, ReadFile: files(map[string]string{DefaultFile: "schedules:\n  - " + entry + "\n"})})
 		if err == nil || !strings.HasPrefix(err.Error(), DefaultFile+":") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s\ngot  %v\nwant %s", entry, err, want)
 		}

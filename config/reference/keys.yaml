@@ -234,7 +234,7 @@ schedules:
     description: Minute, hour, day of month, month and day of week. Put it in quotes.
   - key: schedules.time_zone
     default: '`UTC`'
-    values: a name of the IANA database, such as `Europe/Berlin`
+    values: a place of the IANA database, such as `Europe/Berlin`, or `UTC`
     description: The zone of those times.
   - key: schedules.type
     values: text

@@ -80,7 +80,7 @@ func (p parsedTimes) next(times schedules.Times, after time.Time) time.Time {
 	schedule, known := p[times]
 	if !known {
 		var err error
-		if schedule, err = cron.Parse(times.Cron, times.TimeZone); err != nil {
+		if schedule, err = cron.ParseStored(times.Cron, times.TimeZone); err != nil {
 			return time.Time{}
 		}
 		p[times] = schedule

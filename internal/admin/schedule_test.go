@@ -45,6 +45,27 @@ func TestWhichSchedulesAreListed(t *testing.T) {
 	}
 }
 
+// A relay of an earlier release may run what today's would refuse.
+func TestAnAmbiguousScheduleHasTheTimesOfItsRelay(t *testing.T) {
+	for times, want := range map[schedules.Times]string{
+		{Cron: "0 4 15 * */1", TimeZone: "UTC"}:    "01-09 04:00",
+		{Cron: "0 8 ? * 3", TimeZone: "UTC"}:       "01-13 08:00",
+		{Cron: "0 9 * 7 *", TimeZone: "EST"}:       "07-01 14:00",
+		{Cron: "0 9 * * *", TimeZone: "Etc/GMT+1"}: "01-09 10:00",
+	} {
+		for _, isRunning := range []bool{true, false} {
+			s := Status{At: noon, Routes: []RouteStatus{{Name: "jobs", Orphaned: !isRunning}}}
+			if isRunning {
+				addRelay(&s, "old", time.Hour, times, "")
+			}
+			s.AddSchedules([]schedules.Row{{Topic: "cleanup", Times: times, Route: "jobs", Reached: noon}})
+			if got, found := s.Schedules[0].NextRun.Format("01-02 15:04"), s.scheduleFindings(0); got != want || len(found) > 0 {
+				t.Errorf("%v: the next run is at %s, want %s; findings: %+v", times, got, want, found)
+			}
+		}
+	}
+}
+
 func TestScheduleFindings(t *testing.T) {
 	healthy := func(s *Status) { addRelay(s, "a", time.Hour, atNine, "") }
 	denied := func(s *Status) { addRelay(s, "a", time.Hour, atNine, "denied") }

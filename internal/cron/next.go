@@ -4,14 +4,14 @@ import "time"
 
 // Next returns the first time after t, or zero if there is none before the year 2100.
 //
-// An expression whose hour is * follows elapsed time. Any other one runs once for each reading of the zone's clock: at the
-// first of two equal readings, and at the moment of a change that skips its reading.
+// An expression with fixed hours runs once for each reading of the zone's clock: at the first of two equal readings, and at the
+// moment of a change that skips its reading. Any other one runs whenever the clock shows one of its readings.
 func (s Schedule) Next(t time.Time) time.Time {
 	parsed := s.parsed // its Next writes to it
 	for within := t; ; {
 		p := periodAt(within, s.Zone)
 		after := p.reading(latest(t, p.start.Add(-time.Second)))
-		if !s.everyHour && !p.start.IsZero() {
+		if s.fixedHours && !p.start.IsZero() {
 			last := p.start.Add(-time.Second)
 			if left := periodAt(last, s.Zone).reading(last); t.Before(p.start) || left.After(after) {
 				after = left // go on from where the clock was before it changed

@@ -9,18 +9,20 @@ import (
 	"slices"
 	"strings"
 	"time"
-	_ "time/tzdata" // images often have no zone files
 
 	"github.com/hashicorp/cronexpr"
 )
 
 const example = `minute, hour, day of month, month and day of week, such as "0 3 * * *" for 03:00 each day`
 
-// The number of fields, and the places of two of them.
+// The places of the fields, and their number.
 const (
-	fieldCount   = 5
-	hourField    = 1
-	weekdayField = 4
+	minuteField = iota
+	hourField
+	dayField
+	monthField
+	weekdayField
+	fieldCount
 )
 
 var shorthands = map[string]string{
@@ -44,11 +46,11 @@ type Schedule struct {
 
 // Expression is a cron expression that has times.
 type Expression struct {
-	// Text is the expression as it was written, with single spaces.
+	// Text is the expression as it was written, with single spaces. A shorthand is in lower case.
 	Text string
 
-	parsed    cronexpr.Expression
-	everyHour bool
+	parsed     cronexpr.Expression
+	fixedHours bool
 }
 
 // Parse reads an expression and the name of a zone. The error has the problems of both.
@@ -58,31 +60,47 @@ func Parse(expression, zone string) (Schedule, error) {
 	return Schedule{e, z}, errors.Join(expressionErr, zoneErr)
 }
 
-// LoadZone returns a zone of the IANA database. The default is UTC.
-func LoadZone(name string) (*time.Location, error) {
-	zone, err := time.LoadLocation(name)
-	if err != nil || name == "Local" || name == "localtime" { // each machine has its own
-		return nil, fmt.Errorf(`time zone %q is unknown: use a name of the IANA database, such as "Europe/Berlin" or "UTC"`, name)
-	}
-	return zone, nil
+// ParseStored reads what a relay has stored or reported. It also takes what Parse refuses for having several meanings, because a
+// relay of any release may have written it. Such a schedule has the times that the relay gave it.
+func ParseStored(expression, zone string) (Schedule, error) {
+	e, expressionErr := parse(expression)
+	z, zoneErr := anyZone(zone)
+	return Schedule{e, z}, errors.Join(expressionErr, zoneErr)
 }
 
-// ParseExpression reads five fields, or a shorthand such as @daily.
+// ParseExpression reads five fields, or a shorthand such as @daily. Case does not matter.
 func ParseExpression(text string) (Expression, error) {
-	e, err := parse(strings.Join(strings.Fields(text), " "))
+	e, err := parseUnambiguous(strings.Join(strings.Fields(text), " "))
 	if err != nil {
 		return Expression{}, fmt.Errorf("cron expression %q: %w", text, err)
 	}
 	return e, nil
 }
 
+// HasFixedHours reports whether each reading of the zone's clock gets one run, also if a change of the clock skips or repeats it.
+// It is false if the hour field has all 24 hours. As in cron, it is also false if the minute or the hour begins with *.
+func (e Expression) HasFixedHours() bool { return e.fixedHours }
+
+func parseUnambiguous(text string) (Expression, error) {
+	e, err := parse(text)
+	if err != nil {
+		return Expression{}, err
+	}
+	return e, checkMeaning(fieldsOf(text))
+}
+
+func fieldsOf(text string) []string {
+	text = strings.ToLower(text)
+	return strings.Fields(cmp.Or(shorthands[text], text))
+}
+
 func parse(text string) (Expression, error) {
-	fields := strings.Fields(cmp.Or(shorthands[text], strings.ToLower(text)))
+	fields := fieldsOf(text)
 	switch {
 	case strings.Contains(text, "TZ="):
 		return Expression{}, errors.New("it names a time zone: give that as the schedule's time zone instead")
 	case len(fields) > fieldCount:
-		return Expression{}, fmt.Errorf("it has %d fields: leave out seconds and years, and write %s", len(fields), example)
+		return Expression{}, tooManyFields(strings.Fields(text))
 	case len(fields) < fieldCount || strings.Contains(strings.Join(fields, ""), "@"):
 		return Expression{}, fmt.Errorf("it needs 5 fields: %s", example)
 	}
@@ -101,7 +119,11 @@ func parse(text string) (Expression, error) {
 	if parsed.Next(origin).IsZero() {
 		return Expression{}, errors.New("it has no time: choose a day that its months have, or L for the last day of each")
 	}
-	return Expression{Text: text, parsed: *parsed, everyHour: fields[hourField] == "*"}, nil
+	if strings.HasPrefix(text, "@") {
+		text = strings.ToLower(text) // relays compare their schedules by this text
+	}
+	isInterval := fields[minuteField][0] == '*' || fields[hourField][0] == '*' || hasAll(fields, hourField)
+	return Expression{Text: text, parsed: *parsed, fixedHours: !isInterval}, nil
 }
 
 // checkSyntax lets the library read each entry of a list alone, because it would ignore those after a *.
@@ -158,6 +180,21 @@ func checkRanges(fields []string) error {
 // firstTime returns the first time after origin at which a field has a value.
 func firstTime(place int, value string) time.Time {
 	return cronexpr.MustParse(withOnly(place, value)).Next(origin)
+}
+
+// hasAll reports whether the field of the hour, or one of the day, leaves nothing out.
+func hasAll(fields []string, place int) bool {
+	count, unit := 31, 24*time.Hour
+	if place == hourField {
+		count, unit = 24, time.Hour
+	}
+	only := cronexpr.MustParse(withOnly(place, fields[place]))
+	for i := range count {
+		if before := origin.Add(time.Duration(i) * unit); only.Next(before).Sub(before) != time.Second {
+			return false
+		}
+	}
+	return true
 }
 
 // withOnly returns an expression that restricts one field.
