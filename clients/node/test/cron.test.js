@@ -74,6 +74,8 @@ test('mistakes in a schedule stop work and drain', async () => {
     [{ handlers: [purge()], cron }, /cron cannot stand beside handlers/],
     [{ handlers: [purge({ cron: '' })] }, /handler "purge": cron expression "": it needs 5 fields/],
     [{ handlers: [purge({ cron, timeZone: 'Berlin' })] }, /handler "purge": timeZone: time zone "Berlin" is unknown/],
+    [{ handlers: [purge({ cron: '0 8 ? * 3' })] }, /write "0 8 \? \* WED" if Sunday is 0/],
+    [{ handlers: [purge({ cron, timeZone: 'EST' })] }, /timeZone: time zone "EST" is not a place: write "America/],
     [{ handlers: [purge({ cron }), { ...raw, cron: '@hourly' }] }, /two schedules, .* handler "purge" and .* handler "raw"/],
     [{ ...raw, topics: ['cleanup.*'], cron }, /handler "raw": cron needs exactly one topic/],
     [{ handlers: [purge({ cron }, topic('cleanup', z.object({ at: z.date() })))] }, /purge has cron, but .* a run, \{"at":"[\d:T-]+:00Z"\}: .*data.at/],

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from typing import Any, TypedDict
 from zoneinfo import ZoneInfo
 
+from . import _django_settings
 from ._event import Event
 from ._invalid import Invalid
 
@@ -19,10 +20,12 @@ class Run:
 
 class CronOptions(TypedDict, total=False):
     cron: str | None  # enqueues a Run on the handler's topic at each time of an expression, such as "0 3 * * *"
-    time_zone: str | ZoneInfo | None  # of cron, such as "Europe/Berlin"; UTC
+    time_zone: str | ZoneInfo | None  # of cron, such as "Europe/Berlin"; UTC, but required if Django has another
 
 
 CRON_KEYS = tuple(CronOptions.__annotations__)
+
+_UTC_NAMES = ("UTC", "UCT", "UNIVERSAL", "ZULU", "GMT", "GMT0", "GMT+0", "GMT-0", "GREENWICH")
 
 # As the relay gets it. Without a topic, it is for the only topic of its handler.
 type Schedule = Mapping[str, str]
@@ -39,6 +42,22 @@ def schedule_of(name: str, options: Mapping[str, Any]) -> Schedule | None:
     if not isinstance(zone, str | ZoneInfo | None):
         raise TypeError(f'handler {name}: time_zone must be a str or a ZoneInfo, such as "Europe/Berlin"')
     return {"cron": cron, "time_zone": str(zone or "")}
+
+
+def check_time_zone(name: str, schedule: Schedule) -> None:
+    """Raise ValueError if a schedule without a zone could mean Django's as well as UTC.
+
+    Call it when a worker starts. A decorator may run before the settings are loaded, and also in a web server.
+    """
+    local = _django_settings.setting("TIME_ZONE", "UTC")
+    if schedule["time_zone"] or str(local).upper().removeprefix("ETC/") in _UTC_NAMES:
+        return
+    default = " (its default)" if local == "America/Chicago" else ""
+    own = f'time_zone="{local}"' if local else 'a place such as time_zone="Europe/Berlin"'
+    raise ValueError(
+        f'handler {name}: cron="{schedule["cron"]}" needs time_zone, because Django\'s TIME_ZONE is {local}{default}: '
+        f'add {own} for local time, or time_zone="UTC", which keeps the times of a schedule that already runs'
+    )
 
 
 def check_run_payload(name: str, event: Event) -> None:

@@ -21,9 +21,14 @@ _DOLLAR_QUOTE = re.compile(r"[$][a-z]+[$]")
 
 def given() -> Mapping[str, Any]:
     """Return the setting. Anything but a dict is ignored, because a project may use the name for its own purpose."""
-    conf = sys.modules.get("django.conf")
-    value = getattr(conf.settings, "POSTRIDER", None) if conf and conf.settings.configured else None
+    value = setting("POSTRIDER", None)
     return value if isinstance(value, Mapping) else {}
+
+
+def setting(name: str, default: object) -> object:
+    """Return one of Django's settings. A process that does not use Django gets the default."""
+    conf = sys.modules.get("django.conf")
+    return getattr(conf.settings, name, default) if conf and conf.settings.configured else default
 
 
 def problem(key: str) -> str | None:

@@ -4,7 +4,9 @@ import unittest
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
+from django.core.management import CommandError, call_command
 from django.db import connections
+from django.test import override_settings
 from drivers import admin
 from pydantic import BaseModel
 from test_give_up import as_async, work, work_async
@@ -12,6 +14,7 @@ from test_topic_handlers import ATOMIC, Step
 from test_worker import setUpModule  # noqa: F401 (unittest calls setUpModule)
 
 from postrider import Run, Topic, WorkerError
+from postrider.django.management.commands.postrider_work import Command
 from postrider.testing import drain, reset
 
 
@@ -23,7 +26,37 @@ def nothing(*arguments):
     pass
 
 
+nine = Topic("cron.nine", Run).handle_without_tx("nine", cron="0 9 * * *")(nothing)
+
+
+class DjangosTimeZone(unittest.TestCase):
+    def test_a_schedule_needs_its_zone_wherever_it_is_declared(self):
+        raw = {"name": "nine", "topics": ["cron.nine"], "handler": nothing, "cron": "0 9 * * *"}
+        both = r'handler nine: .*\(its default\): add time_zone="America/Chicago" for local time, or time_zone="UTC"'
+        self.assertRaisesRegex(ValueError, both, work, nine)
+        self.assertRaisesRegex(ValueError, both, work, raw | {"time_zone": ""})
+        self.assertRaisesRegex(ValueError, both, work, **raw)
+        self.assertRaisesRegex(ValueError, both, work_async, raw | {"handler": as_async(nothing)})
+        self.assertRaisesRegex(CommandError, both, call_command, Command(), "test_cron.nine", once=True)
+        with ATOMIC():
+            self.assertRaisesRegex(ValueError, both, drain, connections["admin"], nine)
+            for zone in ("America/Chicago", "UTC"):
+                drain(connections["admin"], raw | {"time_zone": zone})
+
+    def test_only_utc_is_no_choice(self):
+        with ATOMIC():
+            for zone in ("UTC", "Etc/UTC", "GMT"):
+                with override_settings(TIME_ZONE=zone):
+                    drain(connections["admin"], nine)
+            for zone, advice in {"Europe/London": 'add time_zone="Europe/London"', None: "add a place"}.items():
+                with override_settings(TIME_ZONE=zone):
+                    self.assertRaisesRegex(ValueError, advice, drain, connections["admin"], nine)
+
+
 class Cron(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(override_settings(TIME_ZONE="UTC"))
+
     def test_a_schedule_belongs_to_one_topic_and_type_and_a_single_run_enqueues_what_is_due(self):
         seen = {}
 
@@ -83,6 +116,8 @@ class Cron(unittest.TestCase):
         for text, handlers in {
             'handler "purge": cron expression "": it needs 5 fields': [purge(cron="")],
             'handler "purge": time_zone: time zone "Berlin" is unknown': [purge(cron="@daily", time_zone="Berlin")],
+            'write "0 8 . . WED" if Sunday is 0': [purge(cron="0 8 ? * 3")],
+            'time_zone: time zone "EST" is not a place: write "America': [purge(cron="@daily", time_zone="EST")],
             'two schedules, .* "purge" and .* "raw"': [purge(cron="@daily"), raw | {"cron": "@hourly"}],
             'handler "raw": cron needs exactly one topic': [raw | {"topics": ["a", "b"], "cron": "@daily"}],
         }.items():
