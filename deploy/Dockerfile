@@ -9,7 +9,12 @@ ARG VERSION
 RUN CGO_ENABLED=0 go build -buildvcs=false -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /out/ ./cmd/postrider ./examples/orders \
 	&& mkdir /data
 
+# Go prefers these files to its own copy of the zones' rules, which is often months old. Names such as US/Central are in tzdata-legacy.
+FROM debian:trixie-slim AS zones
+RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install --yes tzdata tzdata-legacy
+
 FROM scratch AS postrider
+COPY --from=zones /usr/share/zoneinfo /usr/share/zoneinfo
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/postrider /postrider
 USER 65532:65532

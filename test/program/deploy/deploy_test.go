@@ -154,6 +154,17 @@ func TestComposeUsesWhatThereIs(t *testing.T) {
 	}
 }
 
+// Without these files, a relay has only the rules that came with Go.
+func TestTheRelaysImagesHaveZoneFiles(t *testing.T) {
+	installs := regexp.MustCompile(`(?m) AS zones\nRUN apt-get update && .* install --yes tzdata tzdata-legacy$`)
+	copies := regexp.MustCompile(`(?m)^FROM scratch( AS postrider)?\n(.+\n)*COPY --from=zones /usr/share/zoneinfo /usr/share/zoneinfo$`)
+	for _, name := range []string{"Dockerfile", "release.Dockerfile"} {
+		if text, err := os.ReadFile("../../../deploy/" + name); !installs.Match(text) || !copies.Match(text) {
+			t.Errorf("%s does not install and copy the zone files (%v)", name, err)
+		}
+	}
+}
+
 // dockerfile returns the names of the final stages, each of which starts from
 // nothing and runs without root.
 func dockerfile(t *testing.T) []string {
@@ -170,7 +181,7 @@ func dockerfile(t *testing.T) []string {
 			end = parts[i+1][0]
 		}
 		from, name, body := string(text[p[2]:p[3]]), string(text[p[4]:p[5]]), string(text[p[0]:end])
-		if name == "build" {
+		if name == "build" || name == "zones" {
 			for _, path := range regexp.MustCompile(`\./(cmd|examples)/\S+`).FindAllString(body, -1) {
 				if _, err := os.Stat(filepath.Join("../../..", path)); err != nil {
 					t.Errorf("the build: %v", err)
