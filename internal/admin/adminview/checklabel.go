@@ -19,6 +19,7 @@ var checkLabels = map[string]string{
 	"stream":                 "streaming",
 	"transactions elsewhere": "transactions",
 	"upload":                 "large payloads",
+	"zones":                  "time zones",
 }
 
 // CheckLabel returns what people see for a check of postrider doctor. name is its name in JSON, which

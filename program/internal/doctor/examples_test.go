@@ -31,7 +31,7 @@ func examples() []example {
 	return slices.Concat(
 		connectionExamples(), serverExamples(), tableExamples(), streamExamples(), slotExamples(), transactionExamples(), vacuumExamples(),
 		mysqlExamples(), sqliteExamples(), routeExamples(), destinationExamples(), adoptedExamples(), capturedExamples(), timerExamples(),
-		wakeExamples(),
+		wakeExamples(), zoneExamples(),
 	)
 }
 
