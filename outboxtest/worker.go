@@ -24,6 +24,7 @@ type Worker struct {
 	routes  []*workerRoute
 	elapsed time.Duration // by which the clock has been moved
 	timers  timerClock
+	runs    scheduleClock
 }
 
 // Failure is a message that has used all its attempts, or got a permanent error.
@@ -46,7 +47,11 @@ func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
 	if err != nil {
 		t.Fatalf("outboxtest: %v", err)
 	}
-	return Schema(plan.Schema).NewWorker(t, db, plan.Routes...)
+	w := Schema(plan.Schema).NewWorker(t, db, plan.Routes...)
+	if w.runs, err = newScheduleClock(db, plan); err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	return w
 }
 
 // NewWorker is like the function [NewWorker], for routes in this schema. A postrider.Handler does not
@@ -103,7 +108,7 @@ func (w *Worker) Deliver() map[string][]outbox.Message {
 // DeliverWithRetries is like Deliver, but an error uses an attempt, and the clock moves to the next retry
 // until none is left. It returns the messages that have finally failed, without those that a give-up function
 // has ended. An unavailable handler still fails the test, because its messages would wait forever. So does a type
-// without a function.
+// without a function. The time between the attempts fires no schedule.
 func (w *Worker) DeliverWithRetries() []Failure {
 	w.t.Helper()
 	r := report{sent: map[string][]outbox.Message{}, retries: true}
@@ -113,7 +118,7 @@ func (w *Worker) DeliverWithRetries() []Failure {
 		if !found {
 			return r.failures
 		}
-		w.Advance(wait)
+		w.moveClock(wait) // without new runs, because those of a job that always fails would never end
 	}
 }
 
@@ -121,11 +126,22 @@ func (w *Worker) DeliverWithRetries() []Failure {
 // committed. Timers fire, delayed and snoozed messages become due for the next Deliver, and messages
 // past their deadline expire. The delay of a message or timer that is written later starts when it is
 // written. Advance runs no handler, and does not change time.Now or the database's clock.
+//
+// Each handler's schedule gets a run for the newest of its times that the clock passes, as after a relay's absence. To
+// get each run, call Advance and Deliver in turns. The clock starts at the real time of NewWorker.
 func (w *Worker) Advance(d time.Duration) {
 	w.t.Helper()
 	if d < 0 {
 		w.t.Fatalf("outboxtest: the clock cannot go back by %v", -d)
 	}
+	w.moveClock(d)
+	if err := w.runs.fire(w.t.Context(), w.elapsed-d, w.elapsed); err != nil {
+		w.t.Fatalf("outboxtest: enqueue the runs of schedules: %v", err)
+	}
+}
+
+func (w *Worker) moveClock(d time.Duration) {
+	w.t.Helper()
 	w.timers.fire(w.t, w.from)
 	for _, route := range w.routes {
 		route.load()

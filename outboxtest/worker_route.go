@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/defaults"
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/wrap"
 	"github.com/postrider/postrider/outbox"
@@ -126,7 +127,12 @@ func (r *workerRoute) batchLength(due []*pendingMessage) int {
 func (r *workerRoute) due() (due []*pendingMessage) {
 	r.worker.t.Helper()
 	blocked := map[string]bool{}
-	for _, p := range r.load() {
+	pending := r.load()
+	for i, p := range pending {
+		if isSuperseded(p, pending[i+1:]) {
+			r.finish(p)
+			continue
+		}
 		now := time.Now().Add(r.worker.elapsed - p.seen)
 		expired := !p.Expires.IsZero() && !p.Expires.After(now)
 		if expired && r.mayGiveUp(p) {
@@ -229,7 +235,7 @@ func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
 		err = fmt.Errorf("route %s: %w", r.Name, p.failure.Followed(own))
 	}
 	out.failures = append(out.failures, Failure{Handler: r.Name, Message: p.Message, Attempts: p.attempts, Err: err})
-	if r.OnFailure != relay.Release {
+	if r.OnFailure != relay.Release && !schedules.IsRun(&p.Message) {
 		p.state = holding
 		return
 	}
