@@ -85,3 +85,68 @@ func TestPagesOfLeftovers(t *testing.T) {
 		})
 	}
 }
+
+// leftovers is a message table in which all messages stay, unless they are free.
+type leftovers struct {
+	log      Log
+	progress Progress
+	free     func(seq int64) bool
+	last     int64 // the highest number that was looked at in the latest turn
+}
+
+// turn cleans until no page is worth it, and returns how many rows it has looked at.
+func (l *leftovers) turn() (rows int) {
+	for more := true; more; {
+		var found Found
+		if page := l.log.Next(l.progress); page.Again {
+			l.last = min(page.After+500, page.UpTo)
+			found = Found{Last: l.last, Rows: int(l.last - page.After), Full: l.last < page.UpTo}
+			if l.free(l.last) {
+				found.Deleted = int64(found.Rows)
+			} else {
+				found.FirstNeeded = page.After + 1
+			}
+		}
+		rows += found.Rows
+		l.progress, more = l.log.Step(l.progress, found)
+	}
+	time.Sleep(minPause)
+	return rows
+}
+
+func TestATurnCostsTheSameHoweverManyMessagesStay(t *testing.T) {
+	for _, kept := range []int{20_000, 2_000_000} {
+		synctest.Test(t, func(t *testing.T) {
+			l := leftovers{progress: Progress{Done: int64(kept)}, free: func(int64) bool { return false }}
+			if rows := l.turn(); rows != kept {
+				t.Fatalf("the first sweep looked at %d of %d messages", rows, kept)
+			}
+			for range kept / mostInVain {
+				if rows := l.turn(); rows != mostInVain {
+					t.Fatalf("a turn looked at %d of %d messages, want %d", rows, kept, mostInVain)
+				}
+				l.progress.Done += 2 * mostInVain // the sweep must end although they grow faster
+			}
+			if l.last != int64(kept) || l.progress.Low != 0 {
+				t.Fatalf("the sweep of %d messages ended at %d with %+v", kept, l.last, l.progress)
+			}
+			l.free = func(int64) bool { return true }
+			if l.turn(); l.progress.HasLeftovers() {
+				t.Fatalf("a turn has left messages that are free: %+v", l.progress)
+			}
+		})
+	}
+}
+
+func TestARestingSweepEndsWhenTheNumbersAreReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leftovers{progress: Progress{Done: 5 * mostInVain}, free: func(int64) bool { return false }}
+		l.turn()
+		l.turn()
+		l.progress = Progress{Done: 100}
+		l.turn()
+		if got, want := l.log.Next(l.progress), (Page{UpTo: 100, Again: true}); got != want {
+			t.Errorf("the page is %+v, want %+v", got, want)
+		}
+	})
+}

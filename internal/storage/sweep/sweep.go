@@ -77,21 +77,38 @@ type Found struct {
 	FirstNeeded int64
 	// Full means that the range may have more rows.
 	Full bool
+	// Rows is how many rows the store has looked at, and Deleted how many of them it has deleted.
+	Rows    int
+	Deleted int64
 }
+
+// mostInVain is how many leftovers a sweep looks at, on pages that free nothing, before it rests. So a turn costs the
+// same however many messages stay, as for a route that nobody serves, and new messages do not wait for it.
+const mostInVain = 10_000
 
 // Log chooses the pages of one shard's message table. It goes forward through the new messages, and
 // from time to time through the leftovers. The store keeps the Progress. The zero value is ready.
 type Log struct {
 	leftovers sweep
+	upTo      int64     // where that sweep ends
+	again     bool      // the current page belongs to it
+	inVain    int       // see mostInVain
+	restUntil time.Time // when it goes on
+	// mayRest is false in the first sweep. A process that is often restarted would never reach the last leftovers.
+	mayRest bool
 }
 
 // Next returns the page to clean. The store then calls Step or Fail, or Next to repeat the page.
 func (l *Log) Next(p Progress) Page {
+	if p.Done < l.upTo { // the numbers were reset, so the sweep has seen other messages
+		l.leftovers.stop()
+	}
 	if !l.leftovers.running && p.HasLeftovers() {
 		l.leftovers.beginIfDue(p.Low)
+		l.upTo, l.inVain = p.Done, 0
 	}
-	if l.leftovers.running {
-		return Page{After: l.leftovers.beginPage(), UpTo: p.Done, Again: true}
+	if l.again = l.leftovers.running && !time.Now().Before(l.restUntil); l.again {
+		return Page{After: l.leftovers.beginPage(), UpTo: l.upTo, Again: true}
 	}
 	return Page{After: p.Done, UpTo: lastNumber}
 }
@@ -99,9 +116,10 @@ func (l *Log) Next(p Progress) Page {
 // Step returns the progress after the page that Next has returned for p. more means that another page
 // is worth cleaning at once.
 func (l *Log) Step(p Progress, found Found) (next Progress, more bool) {
-	if l.leftovers.running {
+	if l.again {
 		free := l.leftovers.step(found.Last, found.FirstNeeded, found.Full)
 		p.Low = max(p.Low, free)
+		l.restIfInVain(found)
 		return p, true // the next page of leftovers, or new messages
 	}
 	if found.Last <= p.Done {
@@ -117,8 +135,24 @@ func (l *Log) Step(p Progress, found Found) (next Progress, more bool) {
 	return p, found.Full
 }
 
-// Fail notes that the page has failed. The leftovers then wait for their next turn.
-func (l *Log) Fail() { l.leftovers.fail() }
+// restIfInVain follows each page of leftovers.
+func (l *Log) restIfInVain(found Found) {
+	if found.Deleted == 0 {
+		l.inVain += found.Rows
+	}
+	if !l.leftovers.running {
+		l.mayRest = true
+	} else if l.mayRest && l.inVain >= mostInVain {
+		l.inVain, l.restUntil = 0, time.Now().Add(minPause)
+	}
+}
+
+// Fail notes that the page has failed. If it has leftovers, they wait for the next sweep.
+func (l *Log) Fail() {
+	if l.again {
+		l.leftovers.fail()
+	}
+}
 
 // Line is the parked messages of one state on one shard of one route.
 type Line struct {
