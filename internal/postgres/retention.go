@@ -46,6 +46,8 @@ const (
 	//   - it has an outcome on every route (waiting),
 	//   - and its parked rows have ended, and are old, too (followers).
 	//
+	// The first two leave out the absent routes, $9. What they need is missing in $7 and $10.
+	//
 	// A parked copy does not replace the row: the message must survive the removal of its route, and be
 	// verifiable after it is sent. $8 is the retention of failed messages.
 	//
@@ -64,29 +66,31 @@ const (
 	//
 	// The page ends before a row that was given an old number again (unread). Its number counts as
 	// done, but no relay has read the row. A row also stays unless it has an outcome: $7 has such
-	// numbers by topic.
+	// numbers by topic. A row that expired long ago needs none, and has $10 instead.
 	cleanLogSQL = `WITH cursors AS MATERIALIZED (
-			SELECT route, pos, unsettled, ` + seenHereSQL + ` AS seen, checked, checked_xid FROM {s}.cursor AS c WHERE shard = $1),
+			SELECT route, pos, unsettled, ` + seenHereSQL + ` AS seen, checked, checked_xid, route = ANY ($9::text[]) AS absent
+			FROM {s}.cursor AS c WHERE shard = $1),
 		at AS MATERIALIZED (
-			SELECT least(min(pos), $3) AS upto FROM cursors
+			SELECT least(min(pos), $3) AS upto FROM cursors WHERE NOT absent
 			HAVING count(*) > 0 AND {proven} AND NOT EXISTS (SELECT FROM {s}.member AS m CROSS JOIN unnest(m.routes) AS r (route)
 				WHERE m.expires > clock_timestamp() AND r.route NOT IN (SELECT route FROM cursors))),
 		page AS MATERIALIZED (
 			SELECT ctid AS row, seq, created_at <= statement_timestamp() - $5 * interval '1 microsecond' AS old,
 				coalesce(expires <= statement_timestamp() - $5 * interval '1 microsecond', false) AS expired,
 				coalesce(not_before > statement_timestamp() - $5 * interval '1 microsecond' AND not_before <= statement_timestamp(), false) AS recently_due,
-				topic, EXISTS (SELECT FROM cursors AS c WHERE ` + reusedNumberSQL + ` AND NOT c.unsettled @> l.seq
+				topic, EXISTS (SELECT FROM cursors AS c WHERE ` + reusedNumberSQL + ` AND l.seq <= c.pos AND NOT c.unsettled @> l.seq
 					AND NOT EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = c.route AND g.shard = $1 AND g.numbers @> l.seq)) AS unread
 			FROM {log} AS l WHERE seq > $2 AND seq <= (SELECT upto FROM at) ORDER BY seq LIMIT $4),
 		cut AS MATERIALIZED (SELECT min(seq) AS seq FROM page WHERE unread),
 		last AS MATERIALIZED (SELECT CASE WHEN $6 AND count(*) < $4 AND (SELECT seq FROM cut) IS NULL THEN (SELECT upto FROM at)
 				ELSE max(seq) FILTER (WHERE old OR $6) END AS seq, count(*) AS rows
 			FROM page WHERE seq < coalesce((SELECT seq FROM cut), 9223372036854775807)),
-		by_topic AS MATERIALIZED (SELECT n AS seq FROM (SELECT ((SELECT $7::jsonb) ->> topic::text)::int8multirange AS numbers, array_agg(seq) AS seqs
-			FROM page GROUP BY topic OFFSET 0) AS t, unnest(seqs) AS n WHERE numbers @> n),
+		by_topic AS MATERIALIZED (SELECT n AS seq FROM (SELECT array_agg(seq) AS seqs,
+				(CASE WHEN expired THEN (SELECT $10::jsonb) ELSE (SELECT $7::jsonb) END ->> topic::text)::int8multirange AS numbers
+			FROM page GROUP BY topic, expired OFFSET 0) AS t, unnest(seqs) AS n WHERE numbers @> n),
 		waiting AS MATERIALIZED (SELECT range_agg(w.numbers) AS numbers, min(greatest(lower(w.numbers), $2 + 1)) AS first FROM (
-				SELECT unnest(unsettled) FROM cursors UNION ALL
-				SELECT unnest(numbers) FROM {s}.gap WHERE shard = $1) AS w (numbers)
+				SELECT unnest(unsettled) FROM cursors WHERE NOT absent UNION ALL
+				SELECT unnest(numbers) FROM {s}.gap WHERE shard = $1 AND route <> ALL ($9::text[])) AS w (numbers)
 			WHERE w.numbers && int8range($2, (SELECT seq FROM last), '(]')),
 		followers AS MATERIALIZED (SELECT f.seq FROM cursors AS c CROSS JOIN LATERAL (
 				SELECT seq FROM {s}.parked WHERE route = c.route AND shard = $1 AND seq > $2 AND seq <= (SELECT seq FROM last)
@@ -96,7 +100,8 @@ const (
 						ELSE true END OFFSET 0) AS f),
 		free AS MATERIALIZED (
 			SELECT row, seq FROM page WHERE old AND NOT recently_due AND seq <= (SELECT seq FROM last)
-				AND (expired OR (SELECT ($7::jsonb ->> '')::int8multirange) @> seq OR seq IN (SELECT seq FROM by_topic))
+				AND (expired AND (SELECT ($10::jsonb ->> '')::int8multirange) @> seq
+					OR (SELECT ($7::jsonb ->> '')::int8multirange) @> seq OR seq IN (SELECT seq FROM by_topic))
 				AND NOT coalesce((SELECT numbers FROM waiting) @> seq, false) AND seq NOT IN (SELECT seq FROM followers)),
 		gone AS (DELETE FROM {log} WHERE ctid = ANY (ARRAY(SELECT row FROM free)) RETURNING 1)
 		SELECT last.rows, coalesce(last.seq, 0), (SELECT count(*) FROM gone), coalesce(least((SELECT first FROM waiting),
@@ -170,7 +175,7 @@ func (c *Cleaner) cleanLog(ctx context.Context, shard int, keep storage.Retentio
 			return err
 		}
 		deleted = page.deleted
-		found := sweep.Found{Last: page.last, FirstNeeded: page.firstNeeded, Full: page.rows == s.pageSize}
+		found := sweep.Found{Last: page.last, FirstNeeded: page.firstNeeded, Full: page.rows == s.pageSize, Rows: page.rows, Deleted: deleted}
 		var next sweep.Progress
 		next, more = s.log.Step(progress, found)
 		if next == progress {
@@ -179,7 +184,7 @@ func (c *Cleaner) cleanLog(ctx context.Context, shard int, keep storage.Retentio
 		_, err = tx.Exec(ctx, c.schema.SQL(setCleanedSQL), shard, next.Low, next.Done)
 		return err
 	})
-	if errors.Is(err, errSentLate) {
+	if errors.Is(err, errNeededAgain) {
 		return 0, true, nil
 	}
 	if err != nil {
@@ -201,8 +206,9 @@ func (s *cleanedShard) adaptPageSize(took time.Duration) {
 	}
 }
 
-// errSentLate rolls a page back, because a relay has marked some of its messages meanwhile.
-var errSentLate = errors.New("messages were sent late")
+// errNeededAgain rolls a page back, because a relay has meanwhile marked some of its messages as late, or serves a
+// route that was absent.
+var errNeededAgain = errors.New("messages may be needed again")
 
 // cleanedPage is the result of cleanLogSQL.
 type cleanedPage struct {
@@ -217,50 +223,68 @@ func (c *Cleaner) deletePage(ctx context.Context, tx pgx.Tx, shard int, page swe
 	if err != nil {
 		return p, err
 	}
-	in := coverage.Range{page.After + 1, min(page.UpTo, s.ReadByAll())}
-	outcomes, err := deletable(ctx, reader, s, in, limit, keep.Sent)
+	in := coverage.Range{page.After + 1, min(page.UpTo, s.ReadByPresent())}
+	outcomes, unneeded, err := deletable(ctx, reader, s, in, limit, keep.Sent)
 	if err != nil {
 		return p, err
 	}
-	failed, keepLate := keep.Failed.Microseconds(), keep.Sent >= coverage.MinRetention
+	failed, keepLate, absent := keep.Failed.Microseconds(), keep.Sent >= coverage.MinRetention, s.Absent()
 	if keep.Failed < 0 {
 		failed = -1
 	}
-	err = tx.QueryRow(ctx, c.schema.cleanSQL(cleanLogSQL, shard), shard, in[0]-1, in[1], limit, keep.Sent.Microseconds(), page.Again, outcomes, failed).
+	err = tx.QueryRow(ctx, c.schema.cleanSQL(cleanLogSQL, shard), shard, in[0]-1, in[1], limit, keep.Sent.Microseconds(), page.Again,
+		outcomes, failed, absent, unneeded).
 		Scan(&p.rows, &p.last, &p.deleted, &p.firstNeeded)
-	if err != nil || p.deleted == 0 || !keepLate {
+	if err != nil || p.deleted == 0 || (!keepLate && len(absent) == 0) {
 		return p, err
 	}
 	now, err := coverage.ReadShard(ctx, reader, shard)
-	if err == nil && now.Late(keep.Sent).Minus(s.Late(keep.Sent)).Overlaps(coverage.Range{in[0], p.last}) {
-		err = errSentLate
+	if err != nil {
+		return p, err
 	}
-	return p, err
+	sentLate := keepLate && now.Late(keep.Sent).Minus(s.Late(keep.Sent)).Overlaps(coverage.Range{in[0], p.last})
+	if sentLate || s.HasReturned(now) {
+		return p, errNeededAgain
+	}
+	return p, nil
 }
 
-// deletable returns the numbers of a page that have an outcome, as a JSON object of multiranges by topic.
-// It has only coverage.EveryTopic if the topic makes no difference.
-func deletable(ctx context.Context, r coverage.Reader, s *coverage.Shard, page coverage.Range, limit int, keep time.Duration) (string, error) {
-	names, open := []string{coverage.EveryTopic}, s.Open()
-	if page[0] <= page[1] && !s.Deletable(coverage.EveryTopic, keep).Contains(page) {
+// deletable returns the numbers of a page that no route needs, and those of them that have an outcome. Both are JSON
+// objects of multiranges by topic. They have only coverage.EveryTopic if the topic makes no difference.
+func deletable(ctx context.Context, r coverage.Reader, s *coverage.Shard, page coverage.Range, limit int, keep time.Duration) (outcomes, unneeded string, err error) {
+	names := []string{coverage.EveryTopic}
+	if page[0] <= page[1] && (len(s.Absent()) > 0 || !s.Deletable(coverage.EveryTopic, keep).Contains(page)) {
 		groups, err := r.Topics(ctx, s.Number, page, limit)
 		if err != nil {
-			return "", err
+			return "", "", err
 		}
 		for _, g := range groups {
 			names = append(names, g.Topic)
 		}
 	}
-	byTopic := map[string]string{}
+	withOutcome, all := numbersByTopic{}, numbersByTopic{}
 	for _, topic := range names {
-		var numbers numset.Set
-		for _, r := range coverage.Between(page[0]-1, page[1]).Minus(open).Intersect(s.Deletable(topic, keep)) {
-			numbers.Add(r[0], r[1])
-		}
-		byTopic[topic] = formatMultirange(numbers)
+		numbers := coverage.Between(page[0]-1, page[1]).Minus(s.Needed(topic))
+		all.set(topic, numbers)
+		withOutcome.set(topic, numbers.Intersect(s.Deletable(topic, keep)))
 	}
-	text, err := json.Marshal(byTopic)
-	return string(text), err
+	return withOutcome.json(), all.json(), nil
+}
+
+// numbersByTopic has multiranges.
+type numbersByTopic map[string]string
+
+func (t numbersByTopic) set(topic string, numbers coverage.Set) {
+	var ranges numset.Set
+	for _, r := range numbers {
+		ranges.Add(r[0], r[1])
+	}
+	t[topic] = formatMultirange(ranges)
+}
+
+func (t numbersByTopic) json() string {
+	text, _ := json.Marshal(t) // a map of strings cannot fail
+	return string(text)
 }
 
 const (

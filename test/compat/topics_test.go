@@ -91,7 +91,7 @@ func checkStates(t *testing.T, db, filter string, want ...string) {
 	}
 }
 
-// catchUp runs a route once, in a relay of its own. Retention deletes only what all routes have read past.
+// catchUp runs a route once, in a relay of its own. Retention keeps what a route has yet to read.
 func catchUp(t *testing.T, db string, status admin.RouteStatus) {
 	t.Helper()
 	route := relay.Route{Name: status.Name, Topics: status.Topics, Publisher: &membroker.Publisher{Broker: membroker.New()}}

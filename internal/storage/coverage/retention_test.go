@@ -144,15 +144,15 @@ func TestADiscardedMessageStaysAlsoWhenARouteTakesEveryTopicLater(t *testing.T) 
 
 func TestOpenNumbersAndThePositionOfAllRoutes(t *testing.T) {
 	f := newShardFixture(t)
-	f.want("without a route", f.shard().ReadByAll(), "0")
+	f.want("without a route", f.shard().ReadByPresent(), "0")
 	f.acquire("shop", subscriberOf("orders"))
 	f.acquire("console", printerOf(false, "**"))
 	f.enqueue(5, "orders")
 	f.readAll("console", 4)
 	f.enqueue(5, "orders")
 	f.readAll("shop", 2)
-	f.want("open", f.shard().Open(), "2 4 6-")
-	f.want("read by all", f.shard().ReadByAll(), "5")
+	f.want("open", f.shard().Needed("orders"), "2 4 6-")
+	f.want("read by all", f.shard().ReadByPresent(), "5")
 }
 
 func TestWhenPrintingIsAnOutcome(t *testing.T) {

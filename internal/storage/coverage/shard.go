@@ -1,7 +1,6 @@
 package coverage
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -138,22 +137,6 @@ func (s *Shard) Deletable(topic string, retention time.Duration) Set {
 		}
 	}
 	return numbers.Minus(discarded.of(topic))
-}
-
-// Open returns the numbers that some route has yet to read or settle.
-func (s *Shard) Open() (numbers Set) {
-	for _, c := range s.Cursors {
-		numbers = numbers.Union(c.open)
-	}
-	return numbers
-}
-
-// ReadByAll returns the lowest position, or 0 without a route.
-func (s *Shard) ReadByAll() int64 {
-	if len(s.Cursors) == 0 {
-		return 0
-	}
-	return slices.MinFunc(s.Cursors, func(a, b *Cursor) int { return cmp.Compare(a.Pos, b.Pos) }).Pos
 }
 
 // seen returns the numbers at which no message can still appear.

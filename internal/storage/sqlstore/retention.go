@@ -89,7 +89,7 @@ func (s *Store) cleanLog(ctx context.Context, shard int, keep storage.Retention)
 		c.log.Fail()
 		return 0, false, err
 	}
-	found := sweep.Found{Last: page.lastOld, FirstNeeded: page.firstNeeded, Full: page.full}
+	found := sweep.Found{Last: page.lastOld, FirstNeeded: page.firstNeeded, Full: page.rows == cleanPage, Rows: page.rows, Deleted: deleted}
 	if in.Again {
 		found.Last = page.lookedUpTo
 	}
@@ -106,7 +106,7 @@ type logPage struct {
 	firstNeeded int64   // the lowest number that cannot be deleted; 0: there is none
 	lastOld     int64   // the last number that is old enough; 0: there is none
 	lookedUpTo  int64   // the number up to which the statement has looked; 0: it has not looked
-	full        bool    // there may be more rows
+	rows        int     // how many it has looked at
 }
 
 // cleanRow is a row of cleanPageSQL.
@@ -122,14 +122,14 @@ func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, kee
 	if s == nil {
 		return p, err
 	}
-	p.lookedUpTo = min(in.UpTo, s.ReadByAll())
+	p.lookedUpTo = min(in.UpTo, s.ReadByPresent())
 	rows, err := collect(ctx, q, func(scan func(...any) error, r *cleanRow) error {
 		return scan(&r.seq, &r.topic, &r.old, &r.recentlyDue, &r.expired)
 	}, logSQL(cleanPageSQL, shard), in.After, p.lookedUpTo, cleanPage, keep.Sent.Microseconds())
 	if err != nil || len(rows) == 0 {
 		return p, err
 	}
-	if p.full = len(rows) == cleanPage; p.full {
+	if p.rows = len(rows); p.rows == cleanPage {
 		p.lookedUpTo = rows[len(rows)-1].seq
 	}
 	parked, err := collect(ctx, q, func(scan func(...any) error, r *coverage.Range) error {
@@ -137,7 +137,12 @@ func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, kee
 		r[1] = r[0]
 		return err
 	}, logSQL(parkedNeedsSQL, shard), shard, in.After, p.lookedUpTo, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
-	needed := s.Open().Union(parked)
+	hasParkedRow, needed := coverage.Set(nil).Union(parked), map[string]coverage.Set{}
+	for _, row := range rows {
+		if _, known := needed[row.topic]; row.old && !known {
+			needed[row.topic] = s.Needed(row.topic)
+		}
+	}
 	if tx, deletes := q.(*transaction); err == nil && keep.Sent >= coverage.MinRetention && deletes && tx.mysql { // SQLite has one writer
 		s, err = coverage.ReadShard(ctx, tx.coverage(), shard)
 	}
@@ -153,7 +158,8 @@ func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, kee
 			p.lastOld = row.seq
 		}
 		switch {
-		case row.old && !row.recentlyDue && !needed.Has(row.seq) && (row.expired || deletable[row.topic].Has(row.seq)):
+		case row.old && !row.recentlyDue && !needed[row.topic].Has(row.seq) && !hasParkedRow.Has(row.seq) &&
+			(row.expired || deletable[row.topic].Has(row.seq)):
 			p.deletable = append(p.deletable, row.seq)
 		case p.firstNeeded == 0:
 			p.firstNeeded = row.seq

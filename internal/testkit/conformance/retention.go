@@ -17,7 +17,7 @@ import (
 // Retention tests Clean. A message must be deleted in time once
 // no route needs it, and never before.
 func Retention[Tx any](t *testing.T, factory Factory[Tx]) {
-	runStoreTests(t, factory, slices.Concat(retentionTests[Tx](), parkedRetentionTests[Tx]()))
+	runStoreTests(t, factory, slices.Concat(retentionTests[Tx](), parkedRetentionTests[Tx](), absentRetentionTests[Tx]()))
 	t.Run("random", func(t *testing.T) { retentionModel(t, factory) })
 }
 

@@ -48,6 +48,7 @@ const (
 	ruleIdle    rule = "idle"    // 5, 6: a healthy key does not wait while calls are idle
 	ruleTurns   rule = "turns"   // 5: keys and tenants take turns, also when they outnumber the calls
 	ruleProbes  rule = "probes"  // 6: probes find a message that the destination would accept
+	ruleCleanup rule = "cleanup" // 9: a route that nobody serves keeps no message of other topics
 	ruleShares  rule = "shares"  // relays divide the shards evenly
 	ruleJoin    rule = "join"    // 13: they do so within seconds, however long the calls are
 	// Truth.

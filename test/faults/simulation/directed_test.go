@@ -18,7 +18,7 @@ type directed struct {
 
 // allDirected returns the plans of all files.
 func allDirected() []directed {
-	return slices.Concat(directedPlans, fairnessPlans, batchPlans, prefetchPlans, deployPlans, leftCallPlans(), failoverPlans(), giveUpPlans(), timerPlans, schedulePlans, idlePlans)
+	return slices.Concat(directedPlans, fairnessPlans, batchPlans, prefetchPlans, deployPlans, unservedPlans, leftCallPlans(), failoverPlans(), giveUpPlans(), timerPlans, schedulePlans, idlePlans)
 }
 
 // runsOn reports whether the plan is for a backend.

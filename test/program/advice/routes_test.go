@@ -189,6 +189,16 @@ func routeIncidents() []incident {
 			fixes: map[string]fix{"route remove": {removes: "shop", raises: []problem{{kind: admin.KindUnrouted, topic: "mail"}}}},
 		},
 		{
+			name: "no relay for a route that keeps every message", problem: onShop(admin.KindOrphaned),
+			stage: func(f *fixture) {
+				f.serve("shop", "**")
+				f.stop("shop")
+				f.enqueue("orders", "good-1")
+				f.await(states{bystander + "/good-1": sent})
+			},
+			fixes: map[string]fix{"route remove": {removes: "shop"}},
+		},
+		{
 			name: "no relay for a broker", problem: onShop(admin.KindOrphaned),
 			stage: func(f *fixture) {
 				redis := redisserver.ForTest(f, redisserver.Options{})
