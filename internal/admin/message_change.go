@@ -194,7 +194,7 @@ func (a Action) refuses(item *Item, now time.Time) string {
 	case a == Retry && endedUnrouted(item):
 		return "it was never routed: add its topic to a route and replay it"
 	case a == Release && !item.Holds && item.State == outbox.StateRetrying && item.Key != "":
-		return "it is still retried with short waits, and release takes only a message that has failed or is in a long retry"
+		return "it is still retried, and release takes only a message that blocks its key after a failure or in a long retry"
 	case a == Release && !item.Holds:
 		return "it does not block its key"
 	}
