@@ -121,6 +121,39 @@ func (u *unwrappedTotal) UnmarshalJSON(text []byte) error {
 	return err
 }
 
+// anyOrder decodes itself from an event, also from one in base64.
+type anyOrder struct{ Data Order }
+
+func (o *anyOrder) UnmarshalJSON(text []byte) error {
+	var event struct {
+		Data   json.RawMessage
+		Base64 []byte `json:"data_base64"`
+	}
+	if err := json.Unmarshal(text, &event); err != nil {
+		return err
+	}
+	if event.Base64 != nil {
+		event.Data = event.Base64
+	}
+	return json.Unmarshal(event.Data, &o.Data)
+}
+
+// taggedOrder decodes itself too, and declares data_base64 but not data.
+type taggedOrder struct {
+	Order  Order
+	Base64 []byte `json:"data_base64"`
+}
+
+func (o *taggedOrder) UnmarshalJSON(text []byte) error {
+	var event struct {
+		Data   Order
+		Base64 []byte `json:"data_base64"`
+	}
+	err := json.Unmarshal(text, &event)
+	o.Order, o.Base64 = event.Data, event.Base64
+	return err
+}
+
 // fromEvent returns what a topic of T makes of a structured CloudEvent with these further members, or else the error.
 func fromEvent[T any](members string) string {
 	got, err := postrider.NewTopic[T]("orders").Decode(outbox.Message{
@@ -135,9 +168,14 @@ func fromEvent[T any](members string) string {
 
 func TestATopicDecodesTheDataOfAStructuredCloudEvent(t *testing.T) {
 	const plain, nested = `"data":{"id":"7","total":12}`, `"data":{"id":"7","user":"ann","data":{"id":"8"}}`
+	const base64 = `"data_base64":"eyJpZCI6IjcifQ=="`
 	type event struct {
 		ID   string
 		Data struct{ ID string }
+	}
+	type encoded struct {
+		Data   *Order
+		Base64 string `json:"data_base64"`
 	}
 	type note struct {
 		User string
@@ -164,7 +202,13 @@ func TestATopicDecodesTheDataOfAStructuredCloudEvent(t *testing.T) {
 		"no data":                      {fromEvent[Order](`"dataref":"s3://shop/7"`), "without data"},
 		"a type that fits both":        {fromEvent[event](nested), "SpecVersion string"},
 		"a field data that is omitted": {fromEvent[note](`"data":{"user":"ann"}`), "SpecVersion string"},
-		"a field data, and base64":     {fromEvent[note](`"data_base64":"eyJpZCI6IjcifQ=="`), "SpecVersion string"},
+		"a field data, and base64":     {fromEvent[note](base64), "add a field data_base64"},
+		"a field data_base64":          {fromEvent[encoded](base64), "eyJpZCI6IjcifQ=="},
+		"base64 that is null":          {fromEvent[event](plain + `,"data_base64":null`), "{event {7}}"},
+		"UnmarshalJSON for base64":     {fromEvent[anyOrder](base64), "{{7 0}}"},
+		"the same, without base64":     {fromEvent[anyOrder](plain), "{{7 12}}"},
+		"UnmarshalJSON and the field":  {fromEvent[taggedOrder](base64), "[123 34 105 100"},
+		"a map, and base64":            {fromEvent[map[string]any](base64), "needs a field data_base64"},
 		"a map":                        {fromEvent[map[string]any](plain), "SpecVersion string"},
 		"raw JSON":                     {fromEvent[json.RawMessage](plain), "SpecVersion string"},
 	} {

@@ -55,13 +55,13 @@ function probe(event: Members, names: Set<unknown>): Members {
 const hasData = (value: unknown): boolean => Object.hasOwn(Object(value) as object, 'data');
 
 /** Says what a schema with these fields describes. Both the event and its data can have a field `data`. */
-export function described({ names, isOpen }: Reading, event: Members): 'event' | 'data' | 'either' {
+export function described({ names, isOpen }: Reading, event: Members): 'event' | 'data' | 'either' | 'unread base64' {
   if (names.has('specversion')) return 'event';
   const hasOwnData = hasData(event.data);
   if (!names.has('data') && !names.has('data_base64')) return isOpen && hasOwnData ? 'either' : 'data';
+  if (!names.has('data_base64') && typeof event.data_base64 === 'string') return 'unread base64';
   const hasOtherField = Object.keys(event.data ?? {}).some((name) => names.has(name) && !Object.hasOwn(event, name));
-  const missesBase64 = 'data_base64' in event && !names.has('data_base64');
-  return hasOwnData || hasOtherField || missesBase64 ? 'either' : 'event';
+  return hasOwnData || hasOtherField ? 'either' : 'event';
 }
 
 /** Returns the JSON of the event's data, with all digits of its numbers. `text` is the event's JSON. */

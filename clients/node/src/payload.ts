@@ -57,6 +57,9 @@ const wouldBeSent =
 const whichPart =
   'give the topic a schema with the fields of the data, unless one is named data, ' +
   'or for the whole event one such as z.object({ specversion: z.string(), data: Order })';
+const unreadBase64 =
+  'the payload is a CloudEvent with its data in base64, which the schema would not read: ' +
+  'add a field data_base64 and decode it, with data optional, or for JSON data set json_data: true on the route';
 
 export class Codec {
   private readonly warnedFields = new Set<string>();
@@ -121,6 +124,7 @@ export class Codec {
     const reading = await readingOf(event, schema && ((value) => schema['~standard'].validate(value)));
     const part = described(reading, event);
     if (part === 'event') return this.decode(text);
+    if (part === 'unread base64') throw this.undecodable(unreadBase64);
     if (part === 'either') throw this.undecodable(`the topic could describe the CloudEvent or its data: ${whichPart}`);
     const payload = dataOf(event, text);
     if (payload === undefined)

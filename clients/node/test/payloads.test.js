@@ -108,6 +108,8 @@ describe('typed topics', () => {
       [z.array(z.coerce.bigint()), '"data":[9007199254740993]', [9007199254740993n]],
       [Id, '"data_base64":"eyJpZCI6IjcifQ=="', { id: '7' }],
       [Event, plain, { id: 'event', data: { id: '7' } }],
+      [Event, `${plain},"data_base64":null`, { id: 'event', data: { id: '7' } }],
+      [z.object({ data: Id.optional(), data_base64: z.string() }), '"data_base64":"e30="', { data_base64: 'e30=' }],
       [z.preprocess((event) => event.data, Id), plain, { id: '7' }],
       [z.object({ specversion: z.string(), data: Id }), nested, { specversion: '1.0', data: { id: '7' } }],
       [z.preprocess((event) => ({ ...event }), Event), plain, { id: 'event', data: { id: '7' } }],
@@ -116,7 +118,7 @@ describe('typed topics', () => {
     ]) assert.deepEqual(await decode(schema, members), data);
     for (const schema of [Event, Note]) await assert.rejects(decode(schema, nested), /specversion: z\.string/);
     await assert.rejects(decode(Note, '"data":{"user":"ann"}'), /specversion: z\.string/);
-    await assert.rejects(decode(Note, '"data_base64":"eyJpZCI6IjcifQ=="'), /specversion: z\.string/);
+    await assert.rejects(decode(Note, '"data_base64":"eyJpZCI6IjcifQ=="'), /add a field data_base64/);
     await assert.rejects(decode(Id, '"dataref":"s3://shop/7"'), /without data/);
     for (const open of [undefined, z.any(), z.record(z.string(), z.unknown()), Id.loose()]) {
       await assert.rejects(decode(open, nested), /specversion: z\.string/);

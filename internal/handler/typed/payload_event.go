@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,6 +35,9 @@ func PartFor[T any](contentType string, payload []byte) ([]byte, error) {
 	switch {
 	case names["specversion"]:
 		return payload, nil
+	case names["data"] && !names["data_base64"] && bytes.HasPrefix(event["data_base64"], []byte(`"`)):
+		return nil, fmt.Errorf("the payload is a CloudEvent with its data in base64, which %s would not read: "+
+			"add a field data_base64 and decode it, or for JSON data set json_data: true on the route", t)
 	case names["data"] || names["data_base64"]: // both the event and its data can have such a field
 		if isUnclear = event.dataMayFit(names); !isUnclear {
 			return payload, nil
@@ -43,7 +47,7 @@ func PartFor[T any](contentType string, payload []byte) ([]byte, error) {
 	}
 	if isUnclear {
 		return nil, fmt.Errorf("the payload is a CloudEvent, and %s could describe it or its data: "+
-			"declare a type such as struct{ SpecVersion string; Data Order }, which gets the whole event", t)
+			"declare a type such as struct{ SpecVersion string; Data Order }, which gets the whole event; data in base64 needs a field data_base64", t)
 	}
 	return event.data()
 }
@@ -57,9 +61,12 @@ func declaredNames(t reflect.Type, event members) map[string]bool {
 		}
 	}
 	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
-		for _, name := range []string{"specversion", "data"} {
+		for _, name := range []string{"specversion", "data_base64", "data"} {
 			if !names[name] && event.isReadBy(t, name) {
-				return map[string]bool{name: true} // then its fields say nothing about its JSON
+				// Then its other fields say nothing about its JSON.
+				read := map[string]bool{"specversion": names["specversion"], "data_base64": names["data_base64"]}
+				read[name] = true
+				return read
 			}
 		}
 	}
@@ -98,11 +105,7 @@ func (event members) decode(t reflect.Type) (value any, ok bool) {
 }
 
 // dataMayFit reports whether the event's data has its own member data, or one of the names that the event lacks.
-// It also may if it is in base64, which the type would not read.
 func (event members) dataMayFit(names map[string]bool) bool {
-	if event["data_base64"] != nil && !names["data_base64"] {
-		return true
-	}
 	var inner members
 	_ = json.Unmarshal(event["data"], &inner) // only an object has members
 	for name := range inner {

@@ -9,7 +9,12 @@ from ._invalid import Invalid
 
 _EITHER = (
     "is a CloudEvent, and the topic's type could describe it or its data: declare a class with the fields of the data, "
-    "unless one is named data, or one with the fields `specversion: str` and `data`, which gets the whole event"
+    "unless one is named data, or one with the fields `specversion: str` and `data`, which gets the whole event; "
+    "data in base64 needs a field data_base64"
+)
+_UNREAD_BASE64 = (
+    "is a CloudEvent with its data in base64, which the topic's type would not read: add a field data_base64 and "
+    "decode it, with data optional, or for JSON data set json_data: true on the route"
 )
 
 
@@ -27,9 +32,10 @@ def part_for(shape: _shapes.Shape, event: Any, parse: Callable[[bytes], Any]) ->
     if _fits_without_fields(shape, event):
         raise Invalid(_EITHER)
     if names & {"data", "data_base64"}:  # both the event and its data can have such a field
+        if "data_base64" not in names and isinstance(event.get("data_base64"), str):
+            raise Invalid(_UNREAD_BASE64)
         inner = event["data"] if isinstance(event.get("data"), dict) else {}
-        misses_base64 = "data_base64" in event.keys() - names
-        if misses_base64 or "data" in inner or names & inner.keys() - event.keys():
+        if "data" in inner or names & inner.keys() - event.keys():
             raise Invalid(_EITHER)
         return event
     if "data" in event:

@@ -139,6 +139,10 @@ class WithoutDatabase(unittest.TestCase):
         class Model(pydantic.BaseModel):
             id: str
 
+        class Encoded(pydantic.BaseModel):
+            data: Model | None = None
+            data_base64: str
+
         class Aliased(pydantic.BaseModel):
             id: str
             order: str = pydantic.Field(validation_alias=pydantic.AliasPath("data", "id"))
@@ -161,7 +165,9 @@ class WithoutDatabase(unittest.TestCase):
         self.assertEqual(decode(Id, data_base64="eyJpZCI6IjcifQ=="), plain)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Event, data=nested)
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data=nested)
-        self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data_base64="eyJpZCI6IjcifQ==")
+        self.assertRaisesRegex(ValueError, "add a field data_base64", decode, Note, data_base64="eyJpZCI6IjcifQ==")
+        self.assertEqual(decode(Event, data=plain, data_base64=None), {"id": "event", "data": plain})
+        self.assertEqual(decode(Encoded, data_base64="e30=").data_base64, "e30=")
         self.assertRaisesRegex(ValueError, "specversion: str", decode, Note, data={"user": "ann"})
         for kind in dict, Any, dict | None, Cat | dict, pydantic.RootModel[dict]:
             with self.subTest(kind):
