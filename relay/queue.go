@@ -124,7 +124,7 @@ func (q *sendQueue) pull(l *line, n int, bytes int64) []*item {
 		if len(items) > 0 && (bytes < 0 || q.runLength(it, ready) > 0) {
 			break
 		}
-		ended := q.w.endIfObsolete(q.take(l, 0))
+		ended := q.w.endAtItsTurn(q.take(l, 0))
 		if !ended {
 			items = append(items, it)
 		}
@@ -135,7 +135,7 @@ func (q *sendQueue) pull(l *line, n int, bytes int64) []*item {
 // pullAt takes one message. If it has expired or was discarded, it is ended, and none is returned. Requires route.mu.
 func (q *sendQueue) pullAt(l *line, i int) []*item {
 	it := q.take(l, i)
-	ended := q.w.endIfObsolete(it)
+	ended := q.w.endAtItsTurn(it)
 	if ended {
 		return nil
 	}

@@ -13,6 +13,9 @@ import (
 // The runs of a schedule must neither pile up nor overlap. A route needs no expression for that, so it works also in a relay
 // without the schedule. A run is superseded only by one that is known to exist, and never by the clock: the next time
 // may get no run, because the schedule was removed or changed.
+//
+// Nor must the runs starve. Behind a queue that is longer than the interval, each one has a successor when its turn comes.
+// So a worker supersedes runs only until the schedule's next time has one. Then the run whose turn it is gets its call.
 
 const supersededError = "the schedule had a newer run before this one began"
 
@@ -60,7 +63,36 @@ func (w *worker) isSuperseded(it *item) bool {
 	mayHaveCrashed := w.lease.Deaths() > 0 && w.firstRuns[d.Message.Topic] == d.Seq
 	isAskedFor := d.Place == storage.PlaceNone // an operator has replayed it, or retried it after its end
 	newest := w.r.relay.schedules.newest.note(d.Message.Topic, at, w.lease.StoreTime())
-	return !d.Begun && !mayHaveCrashed && !isAskedFor && newest.After(at)
+	since, isSkipping := w.skipping[d.Message.Topic]
+	starves := isSkipping && newest.After(since)
+	return !d.Begun && !mayHaveCrashed && !isAskedFor && !starves && newest.After(at)
+}
+
+// supersede ends a run and its superseded followers in one settle. The next message takes their turn. Requires route.mu.
+func (w *worker) supersede(it *item) {
+	outcome := storage.Outcome{State: outbox.StateExpired, Error: supersededError}
+	for next := it.turn.next; next != nil && w.isSuperseded(next) && !w.discarded(next); next = it.turn.next {
+		w.record(it, outcome)
+		it = w.order.next(it)
+	}
+	w.passTurn(it, outcome)
+}
+
+// endAtItsTurn is endIfObsolete for a message that would get the next call. Requires route.mu.
+func (w *worker) endAtItsTurn(it *item) bool {
+	if topic := it.delivery.Message.Topic; w.isSuperseded(it) && w.skipping[topic].IsZero() {
+		w.skipping[topic] = w.lease.StoreTime()
+	}
+	return w.endIfObsolete(it)
+}
+
+// endSkipping notes that a call begins. Requires route.mu.
+func (w *worker) endSkipping(items []*item) {
+	for i := 0; len(w.skipping) > 0 && i < len(items); i++ {
+		if m := &items[i].delivery.Message; schedules.IsRun(m) {
+			delete(w.skipping, m.Topic)
+		}
+	}
 }
 
 // wouldOverlapRun reports whether the message is a run, and one in its key's other line has its turn, or is in the batch of
