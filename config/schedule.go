@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/postrider/postrider/internal/cron"
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -21,21 +22,18 @@ var unquotedCron = regexp.MustCompile(`\bcron:\s+([*@])`)
 
 // schedules reads the list of schedules. It leaves out those that repeat an earlier one.
 func (l *loader) schedules(list *yaml.Node, setting string) (all []relay.Schedule) {
-	type written struct {
-		relay.Schedule
-		line int
-	}
-	byTopic := map[string]written{}
+	byTopic := schedules.OnePerTopic{}
 	l.tree.sequence(list, setting, `a list such as [{topic: cleanup, cron: "0 3 * * *"}]`, func(n *yaml.Node, setting string) {
 		s := l.schedule(n, setting)
-		switch first, repeated := byTopic[s.Topic]; {
-		case s.Topic == "" || s.Cron == "": // schedule has reported it
-		case !repeated:
-			byTopic[s.Topic] = written{s, n.Line}
+		if s.Topic == "" || s.Cron == "" {
+			return // schedule has reported it
+		}
+		isFirst, err := byTopic.Add(schedules.Definition(s), "in line "+strconv.Itoa(n.Line))
+		if err != nil { // it quotes values, which may come from secrets
+			l.problems.add(l.tree.at(n), setting, "its topic has a different schedule "+byTopic[s.Topic].Origin, schedules.KeepOne)
+		}
+		if isFirst {
 			all = append(all, s)
-		case s != first.Schedule:
-			l.problems.add(l.tree.at(n), setting, "its topic has a different schedule in line "+strconv.Itoa(first.line),
-				"keep one of the two, or give each a topic of its own")
 		}
 	})
 	return all

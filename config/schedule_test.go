@@ -47,7 +47,7 @@ func TestBadSchedules(t *testing.T) {
 		"topic: a\n    cron: * * * * *":                                       "starts with *" + quoteIt,
 		"{topic: a, cron: */5 * * * *}":                                       "starts with *" + quoteIt,
 		"topic: a\n    cron: @daily":                                          "3:11: YAML syntax: a cron expression that starts with @" + quoteIt,
-		"{topic: a, cron: '@daily'}\n  - {topic: a, cron: '@hourly'}":         "3:5: schedules[1]: its topic has a different schedule in line 2; keep one",
+		"{topic: a, cron: '@daily'}\n  - {topic: a, cron: '@hourly'}":         "3:5: schedules[1]: its topic has a different schedule in line 2; each handler of a topic gets its runs, so keep one",
 		"{topic: a, cron: '@daily', type: " + strings.Repeat("x", 1000) + "}": "schedules[0].type: has more than",
 	} {
 		_, err := Load(Input{Environ: []string{"SECRET=hunter2 * * * *", "WHEN=0 4 15 * */1"}, ReadFile: files(map[string]string{DefaultFile: "schedules:\n  - " + entry + "\n"})})

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +36,9 @@ type scheduleLoop struct {
 	newest     newestRuns
 
 	// Only one goroutine at a time checks, and uses these fields.
-	began    time.Time // the store's time at the first read
+	began    time.Time // the store's time at the first read; see noteClock
+	readAt   time.Time // when the last read was answered, by this process's clock
+	storeNow time.Time // the store's time in that answer
 	due      time.Time // of the next run, by this process's clock; zero: there is none
 	failures int       // failed checks in a row
 	warned   bool      // a warning about them has been logged
@@ -101,57 +104,73 @@ func (l *scheduleLoop) check(ctx context.Context) (anyDue bool, err error) {
 	return anyDue, err
 }
 
+// enqueueDue goes on until a read shows no due run, because another relay may have won with a different time.
 func (l *scheduleLoop) enqueueDue(ctx context.Context) (anyDue bool, err error) {
-	rows, now, err := l.readDeclared(ctx)
-	if err != nil {
-		return false, err
+	rows, err := l.readDeclared(ctx)
+	for err == nil {
+		var runs []schedules.Run
+		if runs, err = l.dueRuns(rows); len(runs) == 0 {
+			break
+		}
+		anyDue = true
+		if err = l.table.Enqueue(ctx, runs); err == nil {
+			rows, err = l.read(ctx)
+		}
 	}
-	answered := time.Now()
-	var runs []schedules.Run
+	return anyDue, err
+}
+
+// dueRuns returns the runs that were due at the last read, and notes when the next one is.
+func (l *scheduleLoop) dueRuns(rows map[string]schedules.Row) (runs []schedules.Run, err error) {
 	var next time.Time
 	for i := range l.own {
 		s := &l.own[i]
 		row, ok := rows[s.Topic]
 		if !ok {
-			return false, fmt.Errorf("the schedule of topic %q was saved, but cannot be read", s.Topic)
+			return nil, fmt.Errorf("the schedule of topic %q was saved, but cannot be read", s.Topic)
 		}
 		s.id = row.ID
-		if at, ok := s.times.Newest(row.Reached, now); ok {
-			runs = append(runs, schedules.RunOf(&row, s.eventType, at))
+		if at, ok := s.times.Newest(s.times.Reached(row.Reached, row.LastLocal), l.storeNow); ok {
+			run := schedules.RunOf(&row, s.Type, at)
+			run.Local = s.times.Local(at)
+			runs = append(runs, run)
 		}
-		if at := s.times.Next(now); next.IsZero() || (!at.IsZero() && at.Before(next)) {
+		if at := s.times.Next(l.storeNow); next.IsZero() || (!at.IsZero() && at.Before(next)) {
 			next = at
 		}
 	}
 	l.due = time.Time{}
 	if !next.IsZero() {
-		l.due = answered.Add(next.Sub(now))
+		l.due = l.readAt.Add(next.Sub(l.storeNow))
 	}
-	if len(runs) == 0 {
-		return false, nil
-	}
-	if err := l.table.Enqueue(ctx, runs); err != nil {
-		return true, err
-	}
-	_, _, err = l.read(ctx) // another relay may have won
-	return true, err
+	return runs, nil
 }
 
-// read returns the rows by topic, and the store's time.
-func (l *scheduleLoop) read(ctx context.Context) (map[string]schedules.Row, time.Time, error) {
+// read returns the rows by topic.
+func (l *scheduleLoop) read(ctx context.Context) (map[string]schedules.Row, error) {
 	all, now, err := l.table.Read(ctx)
 	if err != nil {
-		return nil, now, err
+		return nil, err
 	}
-	if l.began.IsZero() {
-		l.began = now
-	}
+	l.noteClock(now)
 	rows := make(map[string]schedules.Row, len(all))
 	for _, row := range all {
 		rows[row.Topic] = row
 		l.newest.note(row.Topic, row.LastRun, now)
 	}
-	return rows, now, nil
+	return rows, nil
+}
+
+// noteClock records the store's time. If its clock was set back, the loop counts as begun at its previous read, by the
+// corrected clock. So it writes no time of the wrong clock to the table, and a row that an operator has deleted repeats no run.
+func (l *scheduleLoop) noteClock(now time.Time) {
+	switch previous := now.Add(-time.Since(l.readAt)); {
+	case l.began.IsZero():
+		l.began = now
+	case previous.Before(l.storeNow.Add(-schedules.ClockSlack)):
+		l.began = previous
+	}
+	l.readAt, l.storeNow = time.Now(), now
 }
 
 // note records the result of a check. It logs one warning about a missing privilege, or about lastingFailures errors in a row
@@ -183,6 +202,14 @@ func (l *scheduleLoop) failure() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.lastError
+}
+
+// ownOf returns the relay's schedule for a topic, or nil.
+func (l *scheduleLoop) ownOf(topic string) *recurrence {
+	if i, found := slices.BinarySearchFunc(l.own, topic, func(s recurrence, topic string) int { return cmp.Compare(s.Topic, topic) }); found {
+		return &l.own[i]
+	}
+	return nil
 }
 
 // reports returns the schedules for a Report.

@@ -16,7 +16,8 @@ import (
 // Schedule enqueues a message, called a run, at each time of a cron expression. Its key is the topic, and its payload is
 // {"at": TIME}. Any number of relays may have the schedule: each time gets one run. After an absence, only the newest time does.
 //
-// A run that fails does not block the later ones. A run that has not begun expires when there is a newer one.
+// A run that fails does not block the later ones. A run that has not begun expires when there is a newer one, which takes
+// its turn. A relay does not start if a running one with other routes has a different schedule for the topic.
 type Schedule struct {
 	// Topic is the topic of the runs. It can have only one schedule. Required.
 	Topic string
@@ -31,15 +32,15 @@ type Schedule struct {
 
 // recurrence is a Schedule that has been checked.
 type recurrence struct {
-	schedules.Report
-	eventType string
-	times     cron.Schedule
-	id        uuid.UUID // of its row, which keeps it also if a failover has lost the row
+	schedules.Report // Routes is set when the relay knows their stored names
+	times            cron.Schedule
+	id               uuid.UUID // of its row, which keeps it also if a failover has lost the row
 }
 
 // parseSchedules returns one schedule for each topic, in the order of the topics.
 func parseSchedules(given []Schedule) (all []recurrence, err error) {
 	var errs []error
+	byTopic := schedules.OnePerTopic{}
 	for _, s := range given {
 		times, err := cron.Parse(s.Cron, s.TimeZone)
 		sample := outbox.Message{Topic: s.Topic, Type: s.Type}
@@ -47,24 +48,13 @@ func parseSchedules(given []Schedule) (all []recurrence, err error) {
 			errs = append(errs, fmt.Errorf("schedule of topic %q: %w", s.Topic, err))
 			continue
 		}
-		report := schedules.Report{Topic: s.Topic, Cron: times.Text, TimeZone: times.Zone.String()}
-		all = append(all, recurrence{report, s.Type, times, uuid.New()})
-	}
-	slices.SortStableFunc(all, func(a, b recurrence) int { return cmp.Compare(a.Topic, b.Topic) })
-	all = slices.CompactFunc(all, func(a, b recurrence) bool { return a.Report == b.Report && a.eventType == b.eventType })
-	for i := 1; i < len(all); i++ {
-		if a, b := &all[i-1], &all[i]; a.Topic == b.Topic {
-			errs = append(errs, fmt.Errorf("topic %q has two schedules, %s and %s: each handler of a topic gets its runs, "+
-				"so keep one, or give each a topic of its own", a.Topic, a, b))
+		report := schedules.Report{Topic: s.Topic, Type: s.Type, Cron: times.Text, TimeZone: times.Zone.String()}
+		isFirst, err := byTopic.Add(report.Definition(), "")
+		if isFirst {
+			all = append(all, recurrence{report, times, uuid.New()})
 		}
+		errs = append(errs, err)
 	}
+	slices.SortFunc(all, func(a, b recurrence) int { return cmp.Compare(a.Topic, b.Topic) })
 	return all, errors.Join(errs...)
-}
-
-func (s *recurrence) String() string {
-	text := fmt.Sprintf("%q in %s", s.Cron, s.TimeZone)
-	if s.eventType != "" {
-		text += fmt.Sprintf(" with type %q", s.eventType)
-	}
-	return text
 }

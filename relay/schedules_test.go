@@ -257,7 +257,7 @@ func TestAnErrorIsReportedOnceAndDelaysTheRun(t *testing.T) {
 				return all
 			}
 			time.Sleep(6 * time.Minute)
-			if want := `"schedules":[{"topic":"cleanup","cron":"*/5 * * * *","time_zone":"UTC"}],"schedule_error":"` + fault.Error(); !strings.Contains(reported(), want) {
+			if want := `"schedules":[{"topic":"cleanup","cron":"*/5 * * * *","time_zone":"UTC","routes":["cleanup"]}],"schedule_error":"` + fault.Error(); !strings.Contains(reported(), want) {
 				t.Errorf("the report is %s", reported())
 			}
 			f.fault.Store(nil)

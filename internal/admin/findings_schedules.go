@@ -3,7 +3,6 @@ package admin
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
@@ -123,7 +122,8 @@ func (s *Status) showsOutageOf(relay RelayStatus) bool {
 	})
 }
 
-// differentSchedules returns a Finding if relays have had different schedules for a topic for longer than a rollout takes.
+// differentSchedules returns a Finding if relays contradict each other about a topic's schedule, or have had different ones
+// for longer than a rollout takes.
 func (s *Status) differentSchedules() []Finding {
 	f := Finding{Kind: KindSchedulesMixed, Bad: true}
 	var topics []string
@@ -131,15 +131,18 @@ func (s *Status) differentSchedules() []Finding {
 	reported := s.reportedSchedules()
 	for _, topic := range slices.Sorted(maps.Keys(reported)) {
 		reports := reported[topic]
-		if !slices.ContainsFunc(reports, func(r reportedSchedule) bool { return r.Times != reports[0].Times }) {
+		isContradicted := slices.ContainsFunc(reports, func(a reportedSchedule) bool {
+			return slices.ContainsFunc(reports, func(b reportedSchedule) bool { return a.Contradicts(b.Report) })
+		})
+		if !isContradicted && !slices.ContainsFunc(reports, func(r reportedSchedule) bool { return r.Times != reports[0].Times }) {
 			continue
 		}
 		var settings []setting
 		for _, r := range reports {
-			times := strconv.Quote(r.Cron) + " in " + r.TimeZone
-			settings = append(settings, setting{r.relay, times, "has " + times})
+			schedule := r.Definition().String()
+			settings = append(settings, setting{r.relay, schedule, "has " + schedule})
 		}
-		if relays, since := s.differ(settings); Age(since, s.At) > longestRollout {
+		if relays, since := s.differ(settings); isContradicted || Age(since, s.At) > longestRollout {
 			if topics = append(topics, phrase.Name(topic)); len(topics) == 1 {
 				f.Since, example = since, relays
 			}

@@ -40,7 +40,7 @@ func (s *Status) AddSchedules(rows []schedules.Row) {
 		}
 		one := ScheduleStatus{Topic: row.Topic, LastRun: row.LastRun.UTC(), Relays: []string{}, reached: row.Reached}
 		consider := func(times schedules.Times) {
-			if next := parsed.next(times, row.Reached); one.NextRun.IsZero() || (!next.IsZero() && next.Before(one.NextRun)) {
+			if next := parsed.next(times, &row); one.NextRun.IsZero() || (!next.IsZero() && next.Before(one.NextRun)) {
 				one.Cron, one.TimeZone, one.NextRun = times.Cron, times.TimeZone, next
 			}
 		}
@@ -58,7 +58,7 @@ func (s *Status) AddSchedules(rows []schedules.Row) {
 // reportedSchedule is what one running relay has for a topic.
 type reportedSchedule struct {
 	relay string
-	schedules.Times
+	schedules.Report
 }
 
 // reportedSchedules returns the schedules of the running relays, by topic.
@@ -66,7 +66,7 @@ func (s *Status) reportedSchedules() map[string][]reportedSchedule {
 	all := map[string][]reportedSchedule{}
 	for _, relay := range s.Relays {
 		for _, report := range relay.Schedules {
-			all[report.Topic] = append(all[report.Topic], reportedSchedule{relay.Owner, report.Times})
+			all[report.Topic] = append(all[report.Topic], reportedSchedule{relay.Owner, report})
 		}
 	}
 	return all
@@ -75,8 +75,8 @@ func (s *Status) reportedSchedules() map[string][]reportedSchedule {
 // parsedTimes parses each expression once, however many relays and topics have it.
 type parsedTimes map[schedules.Times]cron.Schedule
 
-// next returns the first time after another one. It is zero for what only a newer relay can read.
-func (p parsedTimes) next(times schedules.Times, after time.Time) time.Time {
+// next returns the first time that a row has not reached. It is zero for what only a newer relay can read.
+func (p parsedTimes) next(times schedules.Times, row *schedules.Row) time.Time {
 	schedule, known := p[times]
 	if !known {
 		var err error
@@ -85,5 +85,5 @@ func (p parsedTimes) next(times schedules.Times, after time.Time) time.Time {
 		}
 		p[times] = schedule
 	}
-	return schedule.Next(after)
+	return schedule.Next(schedule.Reached(row.Reached, row.LastLocal))
 }

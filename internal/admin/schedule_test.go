@@ -90,6 +90,10 @@ func TestScheduleFindings(t *testing.T) {
 			denied(s)
 			s.Routes[0].Orphaned, s.Routes[0].Troubles = false, []storage.Trouble{{Relay: "a", Class: "store", Shard: new(0)}}
 		}},
+		"different handlers": {kind: KindSchedulesMixed, text: `b has "0 11 * * *"`, stage: func(s *Status) {
+			second(time.Second)(s)
+			s.Relays[0].Schedules[0].Routes, s.Relays[1].Schedules[0].Routes = []string{"jobs"}, []string{"chores"}
+		}},
 		"a rollout":       {stage: second(9 * time.Minute)},
 		"after a rollout": {stage: second(11 * time.Minute), kind: KindSchedulesMixed, text: `a has "0 9 * * *" in UTC, b has "0 11 * * *" in Europe/Berlin`},
 	} {

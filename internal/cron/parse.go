@@ -49,7 +49,10 @@ type Expression struct {
 	// Text is the expression as it was written, with single spaces. A shorthand is in lower case.
 	Text string
 
-	parsed     cronexpr.Expression
+	parsed    cronexpr.Expression
+	everyHour bool // the hour field has all 24 hours
+	// fixedHours means that each reading of the zone's clock gets one run, also if a change of the clock skips or repeats it.
+	// It is false with everyHour, and as in cron, if the minute or the hour begins with *.
 	fixedHours bool
 }
 
@@ -76,10 +79,6 @@ func ParseExpression(text string) (Expression, error) {
 	}
 	return e, nil
 }
-
-// HasFixedHours reports whether each reading of the zone's clock gets one run, also if a change of the clock skips or repeats it.
-// It is false if the hour field has all 24 hours. As in cron, it is also false if the minute or the hour begins with *.
-func (e Expression) HasFixedHours() bool { return e.fixedHours }
 
 func parseUnambiguous(text string) (Expression, error) {
 	e, err := parse(text)
@@ -122,8 +121,9 @@ func parse(text string) (Expression, error) {
 	if strings.HasPrefix(text, "@") {
 		text = strings.ToLower(text) // relays compare their schedules by this text
 	}
-	isInterval := fields[minuteField][0] == '*' || fields[hourField][0] == '*' || hasAll(fields, hourField)
-	return Expression{Text: text, parsed: *parsed, fixedHours: !isInterval}, nil
+	everyHour := hasAll(fields, hourField)
+	isInterval := everyHour || fields[minuteField][0] == '*' || fields[hourField][0] == '*'
+	return Expression{Text: text, parsed: *parsed, everyHour: everyHour, fixedHours: !isInterval}, nil
 }
 
 // checkSyntax lets the library read each entry of a list alone, because it would ignore those after a *.

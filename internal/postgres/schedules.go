@@ -14,20 +14,27 @@ import (
 const (
 	// readSchedulesSQL has a row without a topic if there is no schedule.
 	readSchedulesSQL = `SELECT now(), coalesce(c.topic, ''), c.id, coalesce(c.expression, ''), coalesce(c.time_zone, ''), coalesce(c.route, ''),
-		coalesce(c.reached, now()), c.last_run FROM (SELECT) AS one LEFT JOIN {s}.cron AS c ON true ORDER BY c.topic`
+		coalesce(c.reached, now()), c.last_run, coalesce(c.last_local, ''), current_database()::text
+		FROM (SELECT) AS one LEFT JOIN {s}.cron AS c ON true ORDER BY c.topic`
 
 	declareSchedulesSQL = `INSERT INTO {s}.cron AS c (topic, id, expression, time_zone, route, reached)
 		SELECT * FROM unnest($1::text[], $2::uuid[], $3::text[], $4::text[], $5::text[], $6::timestamptz[])
 		ON CONFLICT (topic) DO UPDATE SET expression = excluded.expression, time_zone = excluded.time_zone, route = excluded.route,
-		reached = CASE WHEN (c.expression, c.time_zone) = (excluded.expression, excluded.time_zone) THEN c.reached
+		reached = CASE WHEN (c.expression, c.time_zone) = (excluded.expression, excluded.time_zone) AND c.route <> '' THEN c.reached
 			ELSE greatest(c.reached, excluded.reached) END`
 
 	// withdrawSchedulesSQL locks the rows in the same order as the other statements.
 	withdrawSchedulesSQL = `UPDATE {s}.cron SET route = '' WHERE topic IN (
 		SELECT topic FROM {s}.cron WHERE topic = ANY ($1::text[]) AND route = ANY ($2::text[]) ORDER BY topic FOR UPDATE)`
 
-	enqueueRunsSQL = `SELECT {s}.cron_enqueue(topic, type, run_at, id)
-		FROM unnest($1::text[], $2::text[], $3::timestamptz[], $4::uuid[]) AS run (topic, type, run_at, id)`
+	// enqueueRunsSQL locks the rows in that order too.
+	enqueueRunsSQL = `WITH due AS (
+			SELECT run.* FROM unnest($1::text[], $2::text[], $3::timestamptz[], $4::uuid[], $5::text[], $6::text[])
+				AS run (topic, type, run_at, id, local, follows)
+			JOIN {s}.cron AS c ON c.topic = run.topic COLLATE "C" AND c.reached < run.run_at AND coalesce(c.last_local, '') = run.follows
+			ORDER BY c.topic FOR UPDATE OF c
+		), won AS (UPDATE {s}.cron AS c SET last_local = due.local FROM due WHERE c.topic = due.topic COLLATE "C" RETURNING due.*)
+		SELECT {s}.cron_enqueue(topic, type, run_at, id) FROM won`
 )
 
 // Schedules returns the table of schedules. The result has an internal type.
@@ -42,7 +49,9 @@ func (t scheduleTable) Read(ctx context.Context) (all []schedules.Row, now time.
 	var row schedules.Row
 	var lastRun *time.Time
 	rows, _ := t.db.Query(ctx, t.schema.SQL(readSchedulesSQL)) // ForEachRow returns the error
-	_, err = pgx.ForEachRow(rows, []any{&now, &row.Topic, &row.ID, &row.Cron, &row.TimeZone, &row.Route, &row.Reached, &lastRun}, func() error {
+	columns := []any{&now, &row.Topic, &row.ID, &row.Cron, &row.TimeZone, &row.Route, &row.Reached, &lastRun, &row.LastLocal, &row.Database}
+	_, err = pgx.ForEachRow(rows, columns, func() error {
+		row.Database += "." + t.schema.Name() // a schema can be a copy too
 		row.LastRun = time.Time{}
 		if lastRun != nil {
 			row.LastRun = *lastRun
@@ -70,13 +79,13 @@ func (t scheduleTable) Withdraw(ctx context.Context, topics, routes []string) er
 }
 
 func (t scheduleTable) Enqueue(ctx context.Context, runs []schedules.Run) error {
-	var topics, types, ids []string
+	var topics, types, ids, locals, follows []string
 	var times []time.Time
 	for _, run := range runs {
 		topics, types, ids = append(topics, run.Topic), append(types, run.Type), append(ids, run.ID.String())
-		times = append(times, run.At)
+		times, locals, follows = append(times, run.At), append(locals, run.Local), append(follows, run.Follows)
 	}
-	return t.change(ctx, "enqueue the runs of schedules", enqueueRunsSQL, topics, types, times, ids)
+	return t.change(ctx, "enqueue the runs of schedules", enqueueRunsSQL, topics, types, times, ids, locals, follows)
 }
 
 // change commits a statement durably, so that a crash does not repeat a run.

@@ -1,5 +1,5 @@
 -- postrider:compatible_from 1
--- postrider:locks parked
+-- postrider:locks parked cron
 --
 -- This migration changes no row, and can run again.
 
@@ -10,6 +10,9 @@
 ALTER TABLE {{.Schema}}.parked ADD COLUMN IF NOT EXISTS reason text, ADD COLUMN IF NOT EXISTS waits_for text,
 	ADD COLUMN IF NOT EXISTS call_token text, ADD COLUMN IF NOT EXISTS call_crashes integer,
 	ADD COLUMN IF NOT EXISTS give_up_error text, ADD COLUMN IF NOT EXISTS begun boolean NOT NULL DEFAULT false;
+
+-- last_local is the time of a schedule's newest run, with the offset that its relay's zone data gave it.
+ALTER TABLE {{.Schema}}.cron ADD COLUMN IF NOT EXISTS last_local text;
 
 -- Operators have privileges on single columns. Whoever may erase an error must also clear the new ones.
 DO $grants$

@@ -17,11 +17,15 @@ type Run struct {
 	ID          uuid.UUID
 	Topic, Type string
 	At          time.Time // a whole second
+	// Local is the time as the clock of its zone shows it; see cron.Schedule.Local. Follows is that of the run before.
+	Local, Follows string
 }
 
-// RunOf returns the run of a schedule at a time. All relays give it the same ID, also after a failover.
+// RunOf returns the run of a schedule at a time, without Local. All relays of a database give it the same ID, also after a
+// failover.
 func RunOf(row *Row, eventType string, at time.Time) Run {
-	return Run{ID: uuid.NewSHA1(row.ID, []byte(stamp(at))), Topic: row.Topic, Type: eventType, At: at}
+	id := uuid.NewSHA1(row.ID, []byte(stamp(at)+row.Database))
+	return Run{ID: id, Topic: row.Topic, Type: eventType, At: at, Follows: row.LastLocal}
 }
 
 // Message returns the message of the run. Its key is the topic, so runs do not overlap.

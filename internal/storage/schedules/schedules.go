@@ -35,6 +35,8 @@ type Row struct {
 	Topic string
 	// ID is random, so the runs of two outboxes have different IDs. It never changes.
 	ID uuid.UUID
+	// Database names the database that the row was read from. It is not stored, so a copy under another name has its own.
+	Database string
 	// Times are those of the relay that has declared the schedule last.
 	Times
 	// Route is the stored name of one route of that relay. It is empty if a relay has since served the route without
@@ -44,6 +46,8 @@ type Row struct {
 	Reached time.Time
 	// LastRun is the time for which the newest run was enqueued, or zero.
 	LastRun time.Time
+	// LastLocal is the Local of the newest run.
+	LastLocal string
 }
 
 // Table is the result of storage.Store's Schedules. It is safe for concurrent use.
@@ -53,18 +57,13 @@ type Row struct {
 type Table interface {
 	// Read returns all rows in the order of their topics, and the database's time. It is one read-only query.
 	Read(ctx context.Context) (rows []Row, now time.Time, err error)
-	// Declare inserts the rows, without LastRun. An existing row takes Times and Route. If that changes its Times, it also
-	// takes Reached, unless its own is later.
+	// Declare inserts the rows, without a last run. An existing row takes Times and Route. If that changes its Times, or
+	// it was withdrawn, it also takes Reached, unless its own is later.
 	Declare(ctx context.Context, rows []Row) error
 	// Withdraw empties the Route of those topics whose Route is among routes.
 	Withdraw(ctx context.Context, topics, routes []string) error
-	// Enqueue enqueues the Message of each run whose row exists, with a Reached before the run's time. It sets Reached and
-	// LastRun to that time. It waits for no transaction of an application, except on SQLite.
+	// Enqueue enqueues the Message of each run whose row exists, with a Reached before the run's time, and the LastLocal that
+	// the run follows. It sets Reached and LastRun to that time, and LastLocal to the run's. It waits for no transaction of
+	// an application, except on SQLite.
 	Enqueue(ctx context.Context, runs []Run) error
-}
-
-// Report is what a relay tells operators about one of its schedules.
-type Report struct {
-	Topic string `json:"topic"`
-	Times
 }

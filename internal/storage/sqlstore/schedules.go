@@ -14,14 +14,16 @@ import (
 const (
 	// readSchedulesSQL has a row without a topic if there is no schedule.
 	readSchedulesSQL = `SELECT {now}, coalesce(c.topic, ''), c.id, coalesce(c.expression, ''), coalesce(c.time_zone, ''), coalesce(c.route, ''),
-	c.reached, c.last_run FROM (SELECT 1) AS one LEFT JOIN postrider_cron AS c ON true ORDER BY c.topic`
+	c.reached, c.last_run, coalesce(c.last_local, ''), {sqlite}(SELECT file FROM pragma_database_list WHERE name = 'main'){mysql}database(){end}
+	FROM (SELECT 1) AS one LEFT JOIN postrider_cron AS c ON true ORDER BY c.topic`
 
 	declareScheduleSQL = `INSERT INTO postrider_cron (topic, id, expression, time_zone, route, reached) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-	{upsert topic} reached = CASE WHEN expression = ?3 AND time_zone = ?4 THEN reached ELSE {greatest}(reached, ?6) END,
+	{upsert topic} reached = CASE WHEN expression = ?3 AND time_zone = ?4 AND route <> '' THEN reached ELSE {greatest}(reached, ?6) END,
 	expression = ?3, time_zone = ?4, route = ?5`
 	withdrawScheduleSQL = `UPDATE postrider_cron SET route = '' WHERE topic = ?1 AND route IN (SELECT j.value FROM {texts ?2} AS j)`
 
-	reachTimeSQL  = `UPDATE postrider_cron SET reached = ?2, last_run = ?2 WHERE topic = ?1 AND reached < ?2`
+	reachTimeSQL = `UPDATE postrider_cron SET reached = ?2, last_run = ?2, last_local = ?3
+	WHERE topic = ?1 AND reached < ?2 AND coalesce(last_local, '') = ?4`
 	enqueueRunSQL = `INSERT INTO {sqlite}{log} (key{mysql}postrider_outbox (message_key{end}, topic, type, id, content_type, payload, headers)
 	VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)`
 )
@@ -42,7 +44,7 @@ func (p pool) readSchedules(ctx context.Context) (all []schedules.Row, now time.
 	all, err = collect(ctx, p, func(scan func(...any) error, row *schedules.Row) error {
 		var id []byte
 		var at, reached, lastRun sql.NullInt64
-		err := scan(&at, &row.Topic, &id, &row.Cron, &row.TimeZone, &row.Route, &reached, &lastRun)
+		err := scan(&at, &row.Topic, &id, &row.Cron, &row.TimeZone, &row.Route, &reached, &lastRun, &row.LastLocal, &row.Database)
 		copy(row.ID[:], id)
 		now, row.Reached, row.LastRun = fromMicros(at), fromMicros(reached), fromMicros(lastRun)
 		return err
@@ -88,9 +90,9 @@ func (t scheduleTable) Enqueue(ctx context.Context, runs []schedules.Run) error 
 	})
 }
 
-// enqueue inserts the run's message, unless its schedule has reached its time.
+// enqueue inserts the run's message, unless another relay has been first.
 func (t scheduleTable) enqueue(ctx context.Context, tx *transaction, run schedules.Run) error {
-	result, err := tx.ExecContext(ctx, reachTimeSQL, run.Topic, run.At.UnixMicro())
+	result, err := tx.ExecContext(ctx, reachTimeSQL, run.Topic, run.At.UnixMicro(), run.Local, run.Follows)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ func Schedules[Tx any](t *testing.T, factory Factory[Tx]) {
 	add("only changed times move a schedule", 1, (*scheduleFixture[Tx]).testDeclare)
 	add("only its route withdraws a schedule", 1, (*scheduleFixture[Tx]).testWithdraw)
 	add("a time gets one run", 1, (*scheduleFixture[Tx]).testEnqueue)
+	add("a run follows only the run that its relay has seen", 1, (*scheduleFixture[Tx]).testFollows)
 	add("concurrent relays enqueue a run once", 1, (*scheduleFixture[Tx]).testConcurrentRelays)
 	add("topics compare bytewise", 4, (*scheduleFixture[Tx]).testTopics)
 	add("a run waits for no application", 1, (*scheduleFixture[Tx]).testOpenTransaction)
@@ -84,6 +85,7 @@ func (f *scheduleFixture[Tx]) has(want ...schedules.Row) {
 	f.ok("read the schedules", err)
 	same := func(a, b schedules.Row) bool {
 		a.Reached, a.LastRun, b.Reached, b.LastRun = a.Reached.UTC(), a.LastRun.UTC(), b.Reached.UTC(), b.LastRun.UTC()
+		a.Database, b.Database = "", ""
 		return a == b
 	}
 	if !slices.EqualFunc(got, want, same) {
@@ -131,8 +133,28 @@ func (f *scheduleFixture[Tx]) testWithdraw() {
 	withdrawn := a
 	withdrawn.Route = ""
 	f.has(withdrawn, b, c)
+	a.Reached = day(2) // a schedule that returns may skip times
 	f.declare(a)
 	f.has(a, b, c)
+}
+
+// Relays with different zone data have read the row together, and each has its own moment for the same time.
+func (f *scheduleFixture[Tx]) testFollows() {
+	row := nightly("cleanup")
+	f.declare(row)
+	early, late := runOn(row, 2, "early"), runOn(row, 2, "late")
+	early.Local, late.Local, late.At = "2020-01-02T03:00:00Z[UTC]", "2020-01-02T03:00:00-01:00[UTC]", late.At.Add(time.Hour)
+	f.enqueueRuns(early)
+	f.enqueueRuns(late)
+	row = after(row, 2)
+	row.LastLocal = early.Local
+	f.has(row)
+	f.enqueueRuns(runOn(row, 3, "next"))
+	row.LastLocal = ""
+	f.has(after(row, 3))
+	lease := f.acquire()
+	f.expect(lease, "early", "next")
+	f.quiet(lease)
 }
 
 func (f *scheduleFixture[Tx]) testEnqueue() {

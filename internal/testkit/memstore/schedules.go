@@ -39,10 +39,10 @@ func (t scheduleTable) Read(ctx context.Context) (rows []schedules.Row, now time
 func (t scheduleTable) Declare(ctx context.Context, rows []schedules.Row) error {
 	return t.locked(ctx, func(table map[string]schedules.Row) {
 		for _, row := range rows {
-			row.LastRun = time.Time{}
+			row.LastRun, row.LastLocal = time.Time{}, ""
 			if old, exists := table[row.Topic]; exists {
-				row.ID, row.LastRun = old.ID, old.LastRun
-				if old.Times == row.Times || old.Reached.After(row.Reached) {
+				row.ID, row.LastRun, row.LastLocal = old.ID, old.LastRun, old.LastLocal
+				if (old.Times == row.Times && old.Route != "") || old.Reached.After(row.Reached) {
 					row.Reached = old.Reached
 				}
 			}
@@ -66,8 +66,8 @@ func (t scheduleTable) Enqueue(ctx context.Context, runs []schedules.Run) error 
 	return t.locked(ctx, func(table map[string]schedules.Row) {
 		s := t.store
 		for _, run := range runs {
-			if row, exists := table[run.Topic]; exists && row.Reached.Before(run.At) {
-				row.Reached, row.LastRun = run.At, run.At
+			if row, exists := table[run.Topic]; exists && row.Reached.Before(run.At) && row.LastLocal == run.Follows {
+				row.Reached, row.LastRun, row.LastLocal = run.At, run.At, run.Local
 				table[run.Topic] = row
 				s.insert(&Tx{store: s, state: txCommitted}, run.Message(), asStored(time.Now()))
 			}

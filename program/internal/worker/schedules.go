@@ -6,30 +6,26 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/cron"
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/relay"
 )
 
 // schedules returns one schedule for each topic that has any. relay.New would find their mistakes too, but only
 // after the database has answered, and without the names of handlers.
 func (s start) schedules() (all []relay.Schedule, err error) {
-	type declaration struct {
-		handler  string
-		schedule relay.Schedule
-	}
-	byTopic := map[string]declaration{}
+	byTopic := schedules.OnePerTopic{}
 	for _, h := range s.Handlers {
 		for _, given := range h.Schedules {
 			own, err := given.check(h, s.TimeZoneOption)
 			if err != nil {
 				return nil, fmt.Errorf("handler %q: %w", h.Name, err)
 			}
-			if first, exists := byTopic[own.Topic]; !exists {
-				byTopic[own.Topic] = declaration{h.Name, own}
+			isFirst, err := byTopic.Add(schedules.Definition(own), fmt.Sprintf("of handler %q", h.Name))
+			if err != nil {
+				return nil, err
+			}
+			if isFirst {
 				all = append(all, own)
-			} else if first.schedule != own {
-				return nil, fmt.Errorf("topic %q has two schedules, %s of handler %q and %s of handler %q: each handler of a topic "+
-					"gets its runs, so keep one cron, or give each a topic of its own",
-					own.Topic, describeSchedule(first.schedule), first.handler, describeSchedule(own), h.Name)
 			}
 		}
 	}
@@ -54,12 +50,4 @@ func (s schedule) check(h handler, timeZoneOption string) (relay.Schedule, error
 		return relay.Schedule{}, fmt.Errorf("%s: %w", timeZoneOption, err)
 	}
 	return relay.Schedule{Topic: s.Topic, Type: s.Type, Cron: expression.Text, TimeZone: zone.String()}, nil
-}
-
-func describeSchedule(s relay.Schedule) string {
-	text := fmt.Sprintf("%q in %s", s.Cron, s.TimeZone)
-	if s.Type != "" {
-		text += fmt.Sprintf(" with type %q", s.Type)
-	}
-	return text
 }

@@ -12,3 +12,11 @@ SET @postrider_change = IF(EXISTS (SELECT 1 FROM information_schema.columns
 PREPARE postrider_change FROM @postrider_change;
 EXECUTE postrider_change;
 DEALLOCATE PREPARE postrider_change;
+
+-- last_local is the time of a schedule's newest run, with the offset that its relay's zone data gave it.
+SET @postrider_change = IF(EXISTS (SELECT 1 FROM information_schema.columns
+	WHERE table_schema = DATABASE() AND table_name = 'postrider_cron' AND column_name = 'last_local'), 'DO 0',
+	'ALTER TABLE postrider_cron ADD COLUMN last_local VARBINARY(255)');
+PREPARE postrider_change FROM @postrider_change;
+EXECUTE postrider_change;
+DEALLOCATE PREPARE postrider_change;

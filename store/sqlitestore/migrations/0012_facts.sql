@@ -10,3 +10,6 @@ ALTER TABLE postrider_parked ADD COLUMN call_token TEXT;
 ALTER TABLE postrider_parked ADD COLUMN call_crashes INTEGER;
 ALTER TABLE postrider_parked ADD COLUMN give_up_error TEXT;
 ALTER TABLE postrider_parked ADD COLUMN begun INTEGER NOT NULL DEFAULT 0;
+
+-- last_local is the time of a schedule's newest run, with the offset that its relay's zone data gave it.
+ALTER TABLE postrider_cron ADD COLUMN last_local TEXT;

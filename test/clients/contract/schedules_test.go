@@ -92,6 +92,23 @@ func expectRun(at time.Time, workers ...*worker) {
 	}
 }
 
+// The running worker is not disturbed, and the other does not try again and again.
+func TestAnotherHandlersScheduleStopsTheStart(t *testing.T) {
+	each(t, withCron, func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		running := v.start(db, description{Handlers: []handler{{Name: "leap", Topic: "cleanup", Cron: "0 0 29 2 *"}}})
+		running.awaitReady()
+		w := v.start(db, description{Wait: true, Handlers: []handler{{Name: "often", Topic: "cleanup", Cron: "* * * * *"}}})
+		if code := w.exitCode(); code <= 0 {
+			t.Errorf("exit code %d, want a failure", code)
+		}
+		if len(w.events.linesWith("raised", "has two schedules", "leap", "often")) == 0 {
+			t.Error("no error names both handlers")
+		}
+		running.stop()
+	})
+}
+
 // Waiting for the database must not hide the mistake, or repeat the start.
 func TestABadExpressionStopsTheStart(t *testing.T) {
 	each(t, withCron, func(t *testing.T, v variant) {

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -84,4 +87,37 @@ func TestARemovedScheduleHasNoFurtherRun(t *testing.T) {
 			r.Errorf("the row is %+v, want it withdrawn", row)
 		}
 	})
+}
+
+func TestARemovedScheduleReturnsWithoutItsSkippedTimes(t *testing.T) {
+	each(t, func(r *rig) {
+		r.runOnce(0, dailyAt(thisMorning))
+		r.runOnce(0)
+		r.beDownForThreeDays()
+		r.runOnce(0, dailyAt(thisMorning))
+	})
+}
+
+// Each database gets the same row, as from a template or a dump.
+func TestCopiesOfADatabaseHaveTheirOwnRuns(t *testing.T) {
+	var ids sync.Map
+	nightly := dailyAt(thisMorning)
+	row := schedules.Row{Topic: nightly.Topic, ID: uuid.New(), Cron: nightly.Cron, TimeZone: "UTC", Route: "all", Reached: thisMorning.Add(-time.Hour)}
+	for _, name := range []string{"template", "copy"} {
+		t.Run(name, func(t *testing.T) {
+			each(t, func(r *rig) {
+				must(r, r.store.Schedules().Declare(r.Context(), []schedules.Row{row}))
+				r.runOnce(1, nightly)
+				r.beDownForThreeDays() // like a restore
+				r.runOnce(1, nightly)
+				runs := r.runs()
+				if runs[0].id != runs[1].id {
+					r.Errorf("the run has had the IDs %v and %v", runs[0].id, runs[1].id)
+				}
+				if other, taken := ids.LoadOrStore(runs[0].id, r.Name()); taken {
+					r.Errorf("the run has the same ID as that of %v", other)
+				}
+			})
+		})
+	}
 }

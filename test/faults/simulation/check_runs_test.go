@@ -24,6 +24,9 @@ func (c *checker) runs(route int, keys map[string][]*message) {
 				c.report(v, "is expired by %s at %v, although it %s", e.by.name, e.at, problem)
 			}
 		}
+		if c.timed && c.plan.hasOnlyLoads() && c.starves(route, m) {
+			c.report(v, "is expired, although no run has had its turn for more than an interval")
+		}
 		if !c.timed || len(d.attempts) == 0 {
 			continue
 		}
@@ -84,13 +87,59 @@ func (c *checker) wrongExpiry(route int, m *message, e ending) string {
 // a fault, any run may have begun.
 //
 // Guarantee 15: "the first run of its topic after a crash".
+// Guarantee 15: "A long queue does not starve a schedule".
 func (c *checker) mustBeSuperseded(route int, m *message, first *attempt) bool {
 	if len(m.on[route].actions) > 0 || c.faults(first.from) > 0 {
+		return false
+	}
+	if since := c.skippedSince(route, m.topic, first.from); c.hasRunIn(m.topic, span{since - c.slack(), first.from}) {
 		return false
 	}
 	return slices.ContainsFunc(first.by.toldOfRuns, func(told toldOfRun) bool {
 		return told.topic == m.topic && told.run > m.runAt.Sub(c.past.origin) && told.at+c.slack() < first.wholeCall().from
 	})
+}
+
+// skippedSince returns when the first run expired after the last one that has had a call before a time, or forever.
+func (c *checker) skippedSince(route int, topic string, before time.Duration) time.Duration {
+	var expiries []time.Duration
+	lastCall := time.Duration(0)
+	for _, m := range c.past.messages {
+		if !m.isRun() || m.topic != topic {
+			continue
+		}
+		for _, a := range m.on[route].attempts {
+			if a.from < before {
+				lastCall = max(lastCall, a.from)
+			}
+		}
+		for _, e := range m.on[route].endings {
+			if e.state == outbox.StateExpired && e.at <= before {
+				expiries = append(expiries, e.at)
+			}
+		}
+	}
+	return slices.Min(append(slices.DeleteFunc(expiries, func(at time.Duration) bool { return at < lastCall }), forever))
+}
+
+// hasRunIn reports whether a time in the span has got a run.
+func (c *checker) hasRunIn(topic string, during span) bool {
+	return slices.ContainsFunc(c.past.cronRuns, func(r *cronRun) bool {
+		return r.won && r.topic == topic && during.from <= r.at && r.at <= during.to
+	})
+}
+
+// starves reports whether a run has expired although the schedule's next time had come since the runs before it did.
+func (c *checker) starves(route int, m *message) bool {
+	return slices.ContainsFunc(m.on[route].endings, func(e ending) bool {
+		since := c.skippedSince(route, m.topic, e.at)
+		return e.state == outbox.StateExpired && c.hasRunIn(m.topic, span{since, e.at - timerDelay - c.slack()})
+	})
+}
+
+// hasOnlyLoads reports whether nothing but other messages makes a run wait.
+func (p plan) hasOnlyLoads() bool {
+	return !slices.ContainsFunc(p.Steps, func(s step) bool { _, isLoad := s.Do.(load); return !isLoad })
 }
 
 // runBeside returns another run of the topic that has started during a call, or nil. Unlike the rule key, this

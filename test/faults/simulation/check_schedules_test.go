@@ -10,6 +10,8 @@ import (
 const (
 	// lookBack is how far a changed expression reaches into the past.
 	lookBack = time.Minute
+	// comebackLookBack is how far a removed schedule reaches into the past when it returns.
+	comebackLookBack = 15 * time.Minute
 	// startStatements is how many statements a starting relay may need until it has enqueued a run.
 	startStatements = 8
 )
@@ -113,13 +115,21 @@ func (c *checker) earliestRun(r *cronRun) time.Duration {
 			}
 		}
 	}
+	for _, back := range c.past.comebacks {
+		if back.topic == r.topic && back.at < r.message.tx.from {
+			sinceChanges = max(sinceChanges, back.by.from-comebackLookBack)
+		}
+	}
 	return max(earliest, sinceChanges)
 }
 
 // declaredAfter reports whether a schedule is newer than a time, or its expression more than a minute newer while the
-// old one had missed nothing by then.
+// old one had missed nothing by then, or whether it was removed until long after that time.
 func (c *checker) declaredAfter(topic string, at, by time.Duration) bool {
-	return slices.ContainsFunc(c.past.declarations, func(d declaration) bool {
+	wasRemoved := slices.ContainsFunc(c.past.comebacks, func(back comeback) bool {
+		return back.topic == topic && back.at <= by && back.at >= at+comebackLookBack
+	})
+	return wasRemoved || slices.ContainsFunc(c.past.declarations, func(d declaration) bool {
 		return d.topic == topic && (d.isNew && d.at >= at || d.at <= by && d.at >= at+lookBack && d.owed > at)
 	})
 }

@@ -33,6 +33,13 @@ type declaration struct {
 	owed  time.Duration // the first time of the replaced expression that had no run
 }
 
+// comeback is a commit that has declared a withdrawn schedule again.
+type comeback struct {
+	topic string
+	at    time.Duration
+	by    *lifetime
+}
+
 // scheduleTable is the store's table of schedules, with the faults of the process's connection.
 type scheduleTable struct {
 	p     *process
@@ -70,6 +77,9 @@ func (t scheduleTable) Declare(ctx context.Context, rows []schedules.Row) error 
 	declare := func(ctx context.Context) error { return t.inner.Declare(ctx, rows) }
 	return exec(ctx, t.p, "Declare", func() error {
 		return t.change(ctx, declare, func(before, after schedules.Row) {
+			if before.Topic != "" && before.Route == "" && after.Route != "" {
+				w.comebacks = append(w.comebacks, comeback{after.Topic, w.now(), t.p.lifetime})
+			}
 			if before.Times != after.Times {
 				w.declarations = append(w.declarations, declaration{after.Topic, w.now(), t.p.lifetime, before.Topic == "", w.firstOwed(before)})
 				w.logf("%s declares %q for %s", t.p.name, after.Cron, after.Topic)

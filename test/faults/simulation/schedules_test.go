@@ -79,7 +79,7 @@ func (w *world) declareEarlier() {
 	}
 	defer disconnect()
 	for _, s := range schedulesOf(w.plan.Routes) {
-		row := schedules.Row{Topic: s.Topic, ID: uuid.New(), Cron: w.expression(s), TimeZone: "UTC", Reached: w.epoch.Add(-w.plan.Runs.Absent)}
+		row := schedules.Row{Topic: s.Topic, ID: uuid.New(), Cron: w.expression(s), TimeZone: "UTC", Route: "earlier", Reached: w.epoch.Add(-w.plan.Runs.Absent)}
 		w.ok("declare a schedule", store.Schedules().Declare(w.ctx, []schedules.Row{row}))
 		w.declarations = append(w.declarations, declaration{topic: s.Topic, at: -w.plan.Runs.Absent, isNew: true})
 	}
@@ -180,7 +180,23 @@ var pastTimes = withSchedules(
 	schedule{Topic: "c", Next: []int{-1}},
 )
 
+// busyHandler has a run each minute, and other messages that keep its queue at 150 s.
+func busyHandler(limits relay.Limits) plan {
+	routes := withSchedules(schedule{Topic: "a", Minutes: []int{0, 1, 2, 3, 4, 5, 6, 7}})
+	routes[0].Settings.Concurrency = 1
+	return plan{Shards: 1, Relays: 1, Limits: limits, Routes: routes, Runs: cronRuns{FirstMinute: 5 * time.Second}, Steps: []step{
+		{Do: load{Name: "backlog", Topics: onlyA, Count: 50, PerTransaction: 50, Keyless: 100, Takes: 3 * time.Second}},
+		{Do: load{Name: "steady", Topics: onlyA, Count: 150, Over: 450 * time.Second, Keyless: 100, Takes: 3 * time.Second}},
+	}}
+}
+
 var schedulePlans = []directed{
+	{name: "a-schedule-on-a-busy-handler", on: onMemory, plan: busyHandler(relay.Limits{})},
+	{name: "a-schedule-behind-an-unread-backlog", on: onMemory, plan: busyHandler(relay.Limits{InFlightMessages: 12})},
+	{name: "a-removed-schedule-returns", on: onMemory, plan: plan{
+		Relays: 2, Routes: withSchedules(schedule{Topic: "a", Minutes: []int{1}}), Runs: cronRuns{FirstMinute: 5 * time.Second},
+		Steps: []step{{time.Second, deploy{Change: "Cron", Overlap: time.Second}}, {20 * time.Minute, deploy{Change: "Cron", Overlap: time.Second}}},
+	}},
 	// It waits for no minute, so it is quick in real time.
 	{name: "missed-runs-meet-a-deploy", plan: plan{
 		Relays: 3, Routes: pastTimes, Runs: cronRuns{FirstMinute: 40 * time.Second, Absent: time.Hour, Answers: []answer{permanent}},
