@@ -94,7 +94,7 @@ func (m *model) simplifyGroups(s *state, l *lease) {
 	}
 	slices.SortFunc(groups, func(a, b group) int {
 		return cmp.Or(cmp.Compare(a.seen, b.seen), cmp.Compare(a.fence, b.fence), compareBools(a.orphan, b.orphan), compareBools(a.known, b.known),
-			cmp.Compare(a.numbers, b.numbers))
+			compareBools(a.rests, b.rests), compareBools(a.sought, b.sought), cmp.Compare(a.numbers, b.numbers))
 	})
 	kept := groups[:0]
 	for _, g := range groups {
@@ -202,7 +202,7 @@ func contiguous(ids uint32) uint32 { return (1<<bits.OnesCount32(ids) - 1) << 2 
 
 // passes reports whether there may be passes; otherwise everything is looked
 // for in every read.
-func (m *model) passes() bool { return m.InlineGaps < maxNumbers }
+func (m *model) passes() bool { return m.InlineGaps < maxNumbers || m.Rests }
 
 // holes: only from the first snapshot of a pass is it counted whether some id
 // finished that nobody else remembers.

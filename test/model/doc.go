@@ -23,13 +23,14 @@
 // them, and a server that recovers from a crash has none but keeps its origin.
 //
 // The relay, with the names that the code has: poll for the tail, readPage, the
-// gaps in groups with a horizon (here fence), passes in several statements
-// (stepPass, endPass), reads that are cut because the rows are large, checkWriters
-// (here askLocks), Settle with the position, the unsettled numbers and the
-// outcomes, Acquire and its load, Close; the gate per key, with what is parked of
-// each; the parked rows, whether each stands in its key's way, which of them are
-// due, and the operator's retry, release and discard, of which the relay hears
-// later. The relay may defer the last messages of a key at any time, and reloads
+// gaps in groups with a horizon (here fence), groups that rest and merge, passes
+// over some groups in several statements (stepPass, endPass), reads that are cut
+// because the rows are large, checkWriters (here askLocks), Settle with the
+// position, the unsettled numbers and the outcomes, Acquire and its load, Close;
+// the gate per key, with what is parked of each; the parked rows, whether each
+// stands in its key's way, which of them are due, and the operator's retry,
+// release and discard, of which the relay hears later.
+// The relay may defer the last messages of a key at any time, and reloads
 // them in order (deferral.go).
 // A relay can be killed, stopped, or overtaken while it still runs, with a
 // publish or a settle under way that happens later or never.

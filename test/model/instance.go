@@ -36,6 +36,9 @@ type Instance struct {
 	// GapRows keeps missing numbers in rows of the gap table, as those of long
 	// transactions; otherwise they are in the cursor's row.
 	GapRows bool
+	// Rests takes every transaction for a long one. So a group rests as soon as
+	// a snapshot lists all transactions that could fill it.
+	Rests bool
 	// Slow lets others act while the transaction of a settle or takeover is
 	// open; otherwise each is one step.
 	Slow bool
@@ -137,7 +140,10 @@ const (
 	OnlyXip             Mistake = "ids at or above a snapshot's xmax count as finished"
 	OlderSnapshot       Mistake = "what to look for is decided by the snapshot of the read before"
 	PageBeforePass      Mistake = "the page is handed out before the pass that it waits for"
-	PageGapsInPass      Mistake = "the pass looks for the missing numbers of the page that waits, too"
+	LateBeforePass      Mistake = "the late rows of a page are handed out before the pass that it waits for"
+	SoughtOnlyWhenDead  Mistake = "a group is left out until all transactions that could fill it have ended"
+	PassByOwnSnapshot   Mistake = "a pass hands out what committed after the page that chose its groups"
+	MergesAnyGroups     Mistake = "groups that wait for different transactions are merged"
 	PassHandsOutAll     Mistake = "a pass hands out what committed after its first statement"
 	PassSeenLast        Mistake = "what a pass looked for counts as looked for at its last snapshot"
 	LateAfterFresh      Mistake = "late rows are handed out after the page's"
@@ -183,7 +189,8 @@ const (
 // Mistakes are all that can be planted.
 var Mistakes = []Mistake{
 	NumberBeforeID, NeverCalled, GapsForgotten, NoFence, FenceTooEarly,
-	OnlyXip, OlderSnapshot, PageBeforePass, PageGapsInPass, PassHandsOutAll,
+	OnlyXip, OlderSnapshot, PageBeforePass, PassHandsOutAll,
+	LateBeforePass, SoughtOnlyWhenDead, PassByOwnSnapshot, MergesAnyGroups,
 	PassSeenLast, LateAfterFresh, CutIsProbed, LocksDecide, LocksForgetPrepared, SettleWithoutToken,
 	FenceBySubquery, LoadBeforeUpdate, BarePosition, HeldForgotten, TakesHeldLease,
 	DeadlineUnchecked, DeadlineFromAnswer, StopForgets, SentWhenAsked, UnansweredIsSent,

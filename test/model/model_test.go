@@ -34,6 +34,10 @@ var instances = []struct {
 	{"passes and pages", true, Instance{Writers: []Writer{one(1, 1), one(0), one(1)}, PageSize: 2, Quick: true, Rollbacks: 1}},
 	{"passes beside a transaction that stays open", true, Instance{Writers: []Writer{{Stays: true}, one(1, 1), one(1)}, PageSize: 1, Quick: true, Rollbacks: 1, Crashes: 1}},
 
+	{"resting groups", false, Instance{Writers: []Writer{one(1, 1), one(1)}, InlineGaps: everywhere, Rests: true, Quick: true, Rollbacks: 1, Cuts: 1}},
+	{"resting groups in rows of their own, and killed", false, Instance{Writers: []Writer{one(1), {Rows: []Row{{0, true}}}}, InlineGaps: everywhere, Rests: true, GapRows: true, Quick: true, Crashes: 1}},
+	{"resting groups of two long transactions", true, Instance{Writers: []Writer{one(1, 1), one(0), one(1)}, InlineGaps: 1, Rests: true, Quick: true, Rollbacks: 1}},
+
 	{"takeover from one that lives", false, Instance{Writers: []Writer{before(1, 1)}, Relays: 2, Slow: true, InlineGaps: everywhere, RunsOut: 2}},
 	{"takeover from one that died", false, Instance{Writers: []Writer{before(1, 1)}, Relays: 2, Slow: true, InlineGaps: everywhere, RunsOut: 1, Crashes: 1, Retryable: 1}},
 	{"takeover from one that stopped", false, Instance{Writers: []Writer{before(1, 1)}, Relays: 2, InlineGaps: everywhere, RunsOut: 1, Stops: 1, Permanent: 1, LostAnswer: 1}},

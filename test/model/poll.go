@@ -1,5 +1,7 @@
 package model
 
+import "slices"
+
 // This file is internal/postgres/poll: how a lease's Receive reads the log.
 
 // dead reports whether the numbers that a statement with this snapshot did not
@@ -49,19 +51,31 @@ func (l *lease) found(numbers set) {
 	}
 }
 
-// probed is recordProbe in internal/postgres/poll: it takes note that a statement with this
-// snapshot looked for every number and that what it found was removed.
+// probed is recordProbe in internal/postgres/poll: it takes note that every row
+// which this snapshot sees was found and removed.
 func (m *model) probed(l *lease, seen snapshot) {
 	kept := l.groups[:0]
 	for _, g := range l.groups[:l.ngroups] {
-		if g.numbers == 0 || m.dead(&g, seen) {
+		if g.numbers == 0 || g.sought && m.dead(&g, seen) {
 			l.gone |= g.row
 			continue
 		}
-		g.seen = m.keep(seen)
+		g.seen, g.sought = m.keep(seen), false
+		g.rests = m.Rests && g.fence != 0 && g.fence <= seen.xmax() && !g.orphan && seen.listedBelow(g.fence)
+		if j := slices.IndexFunc(kept, func(other group) bool { return m.mayMerge(&other, &g, seen) }); j >= 0 {
+			kept[j].numbers |= g.numbers
+			kept[j].row |= g.row
+			kept[j].fence = min(kept[j].fence, g.fence)
+			continue
+		}
 		kept = append(kept, g)
 	}
 	l.setGroups(kept)
+}
+
+// mayMerge reports whether both groups rest, and wait for the same transactions.
+func (m *model) mayMerge(a, b *group, seen snapshot) bool {
+	return a.rests && b.rests && (seen.below(a.fence) == seen.below(b.fence) || m.is(MergesAnyGroups))
 }
 
 func (l *lease) setGroups(groups []group) {
@@ -77,14 +91,39 @@ func (m *model) keep(seen snapshot) snapshot {
 	return probed
 }
 
-func (m *model) worthProbing(l *lease, seen snapshot) bool {
+// worthProbing reports whether a transaction that could fill the group has ended.
+func (m *model) worthProbing(g *group, seen snapshot) bool {
+	if m.is(SoughtOnlyWhenDead) {
+		return m.dead(g, seen)
+	}
+	return g.seen == 0 || m.dead(g, seen) || g.seen.finishedSince(seen, g.fence)
+}
+
+// seekMore adds the groups that are worth probing to the sought ones, and
+// reports whether there were any.
+func (m *model) seekMore(l *lease, seen snapshot) (more bool) {
 	for i := range l.groups[:l.ngroups] {
-		g := &l.groups[i]
-		if g.seen == 0 || m.dead(g, seen) || g.seen.finishedSince(seen, g.fence) {
-			return true
+		if g := &l.groups[i]; !g.sought && m.worthProbing(g, seen) {
+			g.sought, more = true, true
 		}
 	}
-	return false
+	return more
+}
+
+// seek makes the groups with these numbers the sought ones.
+func (l *lease) seek(numbers set) {
+	for i := range l.groups[:l.ngroups] {
+		l.groups[i].sought = l.groups[i].numbers&numbers != 0
+	}
+}
+
+func (l *lease) sought() (numbers set) {
+	for _, g := range l.groups[:l.ngroups] {
+		if g.sought {
+			numbers |= g.numbers
+		}
+	}
+	return numbers
 }
 
 // receiveSteps are what Receive may do next.
@@ -158,15 +197,11 @@ func (m *model) statement(n *state, i int, act act, ours bool) {
 	m.emit(step{act: act, who: uint8(i)}, n)
 }
 
-// readPage reads the next rows, and with them the missing numbers while those
-// are few.
+// readPage reads the next rows, and with them some missing numbers.
 func (m *model) readPage(s *state, i int) {
 	l := &s.relays[i]
 	there := m.seen(s)
-	found := (there &^ upTo(l.pos)).lowest(m.PageSize)
-	if m.inline(l) {
-		found |= there & l.gaps()
-	}
+	found := (there &^ upTo(l.pos)).lowest(m.PageSize) | there&m.inline(l)
 	l.call = call{kind: page, onCopy: s.isCopy, found: found, seen: s.snapshot(), unproven: !m.mayDie(s)}
 }
 
@@ -181,13 +216,26 @@ func (m *model) cutSteps(s *state, i int, ours bool) {
 	}
 }
 
-func (m *model) inline(l *lease) bool { return l.gaps().len() <= m.InlineGaps }
+// inline are the missing numbers that a page looks for: those that do not rest,
+// while they are few.
+func (m *model) inline(l *lease) (numbers set) {
+	for _, g := range l.groups[:l.ngroups] {
+		if !g.rests {
+			numbers |= g.numbers
+		}
+	}
+	if numbers.len() > m.InlineGaps {
+		return 0
+	}
+	return numbers
+}
 
 // stepPass runs one statement of the pass, of many short ranges or of part of a
 // long one.
 func (m *model) stepPass(s *state, i int) {
 	l := &s.relays[i]
 	if !l.pass.on {
+		l.seek(l.gaps())
 		l.pass = pass{on: true, left: l.gaps(), full: true}
 	}
 	numbers, limit := m.nextOfPass(l.pass.left)
@@ -239,12 +287,8 @@ func (m *model) answer(s *state, i int) {
 
 func (m *model) answerPage(s *state, i int, c call) {
 	l := &s.relays[i]
-	inline := m.inline(l)
-	if inline && c.unproven && m.dying(l, c.seen) { // it looks again, and cannot prove it
-		m.lose(s, i)
-		return
-	}
 	late, fresh := c.found&upTo(l.pos), c.found&^upTo(l.pos)
+	full := c.cut || fresh.len() == m.PageSize
 	decides := c.seen
 	if m.is(OlderSnapshot) {
 		if l.before != 0 {
@@ -252,33 +296,48 @@ func (m *model) answerPage(s *state, i int, c call) {
 		}
 		l.before = c.seen
 	}
-	if inline {
-		l.found(late)
-		if c.cut && fresh == 0 && !m.is(CutIsProbed) {
-			m.handOut(s, i, late, c)
-			return // not all of them were looked for
-		}
-		m.probed(l, c.seen)
-		if !m.is(LateAfterFresh) {
-			m.handOut(s, i, late, c)
-		}
-	}
-	full := c.cut || fresh.len() == m.PageSize
-	if !inline && m.worthProbing(l, decides) {
-		if m.is(PageGapsInPass) {
-			end := l.end(fresh, full)
-			l.addGroup(upTo(end)&^upTo(l.pos)&^fresh, m.keep(c.seen))
-		}
-		if m.is(PageBeforePass) {
-			m.advance(s, i, fresh, full, c)
-			fresh, full = 0, true
-		}
-		l.pass = pass{on: true, left: l.gaps(), rows: fresh, full: full, seen: m.keep(c.seen)}
+	l.seek(m.inline(l))
+	if m.seekMore(l, decides) {
+		m.startPass(s, i, late, fresh, full, c)
 		return
+	}
+	if c.unproven && m.dying(l, c.seen) { // it looks again, and cannot prove it
+		m.lose(s, i)
+		return
+	}
+	l.found(late)
+	if c.cut && fresh == 0 && !m.is(CutIsProbed) {
+		l.seek(0)
+		m.handOut(s, i, late, c)
+		return // not all of them were looked for
+	}
+	m.probed(l, c.seen)
+	if !m.is(LateAfterFresh) {
+		m.handOut(s, i, late, c)
 	}
 	m.advance(s, i, fresh, full, c)
 	if m.is(LateAfterFresh) {
 		m.handOut(s, i, late, c)
+	}
+}
+
+// startPass holds the page back, and forgets its late rows: the pass finds them
+// again, in their order among the others.
+func (m *model) startPass(s *state, i int, late, fresh set, full bool, c call) {
+	l := &s.relays[i]
+	left := l.sought()
+	if m.is(LateBeforePass) {
+		l.found(late)
+		m.handOut(s, i, late, c)
+		left &^= late
+	}
+	if m.is(PageBeforePass) {
+		m.advance(s, i, fresh, full, c)
+		fresh, full = 0, true
+	}
+	l.pass = pass{on: true, left: left, rows: fresh, full: full, first: c.seen, seen: m.keep(c.seen)}
+	if m.is(PassByOwnSnapshot) {
+		l.pass.first = 0
 	}
 }
 
@@ -313,7 +372,7 @@ func (s set) lastOf() (n uint8) {
 	return n
 }
 
-// endPass counts everything as looked for at the first snapshot, and lets the
+// endPass counts everything as looked for at the pass's snapshot, and lets the
 // page that waited go.
 func (m *model) endPass(s *state, i int, c call) {
 	l := &s.relays[i]
@@ -324,12 +383,6 @@ func (m *model) endPass(s *state, i int, c call) {
 		first = c.seen
 	}
 	m.probed(l, first)
-	if m.is(PageGapsInPass) {
-		// They are groups already.
-		m.handOut(s, i, p.rows, c)
-		l.pos = l.end(p.rows, p.full)
-		return
-	}
 	m.advance(s, i, p.rows, p.full, call{seen: p.seen, stale: c.stale})
 }
 

@@ -238,13 +238,15 @@ type group struct {
 	numbers set
 	fence   uint8
 	orphan  bool
+	rests   bool // no page looks for it
+	sought  bool // the pass looks for it
 	known   bool // to the settle that is under way, which will give it its fence
 	row     set  // what the gap table may have of it
 }
 
-// pass looks for all missing numbers in several statements.
+// pass looks for the sought groups in several statements.
 type pass struct {
-	first snapshot
+	first snapshot // of the page that waits, or else of its first statement
 	seen  snapshot // of the page that waits, as are the next two
 	rows  set
 	full  bool
@@ -327,7 +329,8 @@ func (s snapshot) openBelow(limit uint8) bool {
 	return s.listedBelow(limit) || s.xmax() < limit
 }
 
-func (s snapshot) listedBelow(limit uint8) bool { return s.xip()&(1<<limit-1) != 0 }
+func (s snapshot) listedBelow(limit uint8) bool { return s.below(limit) != 0 }
+func (s snapshot) below(limit uint8) uint32     { return s.xip() & (1<<limit - 1) }
 
 // finishedSince reports whether any transaction below limit that was unfinished
 // in s had finished by the later snapshot. limit 0 is no limit.

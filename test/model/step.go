@@ -235,6 +235,8 @@ func fenceText(g *group) string {
 	switch {
 	case g.orphan:
 		return " (by the locks nobody's)"
+	case g.rests:
+		return " (resting)"
 	case g.fence != 0:
 		return " (fenced)"
 	}
