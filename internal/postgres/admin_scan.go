@@ -57,7 +57,7 @@ const (
 			ORDER BY seq LIMIT $5),
 		waiting AS (SELECT range_agg(numbers) AS numbers FROM (
 				SELECT unnest(unsettled) FROM {s}.cursor WHERE route = $1 AND shard = $2 UNION ALL
-				SELECT unnest(numbers) FROM {s}.gap WHERE route = $1 AND shard = $2) AS w (numbers)
+				SELECT unnest(numbers) FROM {s}.gap WHERE route = $1 AND shard = $2 AND numbers && int8range($3, $4, '(]')) AS w (numbers)
 			WHERE numbers && int8range($3, $4, '(]')),
 		fitting AS MATERIALIZED (SELECT seq, id, topic, key, type, created_at, not_before, expires FROM {log}
 			WHERE seq > $3 AND seq <= (SELECT max(seq) FROM looked) AND ` + messageFilterSQL + `),

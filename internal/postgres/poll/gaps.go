@@ -16,10 +16,13 @@ import (
 type group struct {
 	id         int64 // unique within the cursor
 	numbers    numset.Set
-	saved      numset.Set // what the last successful settle wrote under id
-	mayHaveRow bool       // in the database: a settle that writes it has begun
+	changed    bool // the row with id, if there is one, may have other numbers
+	mayHaveRow bool // in the database: a settle that writes it has begun
 
-	lastProbe *snapshot // of the last statement that looked for the numbers; nil if none has
+	lastProbe *snapshot // the latest one that is known to see none of the rows; nil until a statement has looked
+	sought    bool      // the current read or pass looks for the numbers
+	resting   bool      // see gaps_resting.go
+
 	// horizon is the id of a transaction of ours that began after the numbers were found
 	// missing. 0 if there is none yet.
 	//
@@ -40,19 +43,30 @@ type group struct {
 // dead, since the sequence may still give it out. It counts as missing only because somebody
 // has inserted a row with a higher number of his own choice.
 func (g *group) dead(s *snapshot, tail int64) bool {
-	ranges := g.numbers.Ranges()
-	if g.horizon == 0 || len(ranges) > 0 && ranges[len(ranges)-1].Last > tail {
+	if g.horizon == 0 || g.anyAbove(tail) {
 		return false
 	}
 	_, open := s.oldestBelow(g.horizon)
 	return !open || g.noWriters || planted.Is(planted.IgnoresRunning)
 }
 
+func (g *group) anyAbove(n int64) bool {
+	ranges := g.numbers.Ranges()
+	return len(ranges) > 0 && ranges[len(ranges)-1].Last > n
+}
+
+// worthProbing reports whether the snapshot shows a reason to look for the numbers: a transaction
+// that could fill them has ended, or they may be dead.
+func (g *group) worthProbing(s *snapshot, tail int64) bool {
+	return g.lastProbe == nil || g.dead(s, tail) || g.lastProbe.finishedSince(s, g.horizon)
+}
+
 // gaps holds all missing numbers up to the reading position.
 type gaps struct {
-	groups       []*group
-	rowsToDelete []int64 // ids of groups that have ended; the next settle deletes their rows
+	groups       []*group // the oldest first
+	rowsToDelete []int64  // ids of groups that have ended; the next settle deletes their rows
 	lastID       int64
+	lastFound    int // see groupOf
 }
 
 func (g *gaps) empty() bool { return len(g.groups) == 0 }
@@ -62,7 +76,7 @@ func (g *gaps) add(numbers numset.Set, lastProbe *snapshot) {
 		return
 	}
 	g.lastID++
-	g.groups = append(g.groups, &group{id: g.lastID, numbers: numbers, lastProbe: lastProbe, missingSince: time.Now()})
+	g.groups = append(g.groups, &group{id: g.lastID, numbers: numbers, changed: true, lastProbe: lastProbe, missingSince: time.Now()})
 }
 
 // addStreamed adds missing numbers that the stream has shown. No statement has looked for them
@@ -112,22 +126,50 @@ func (g *gaps) load(id int64, numbers numset.Set) {
 		g.rowsToDelete = append(g.rowsToDelete, id)
 		return
 	}
-	g.groups = append(g.groups, &group{id: id, numbers: numbers, saved: numbers.Clone(), mayHaveRow: true, missingSince: time.Now()})
+	g.groups = append(g.groups, &group{id: id, numbers: numbers, mayHaveRow: true, missingSince: time.Now()})
 }
 
-// total returns how many numbers are missing.
-func (g *gaps) total() int64 {
+// seekAll makes all groups the sought ones.
+func (g *gaps) seekAll() {
+	for _, group := range g.groups {
+		group.sought = true
+	}
+}
+
+// seekInline chooses the groups that a page looks for: those that do not rest, unless they have more
+// than limit numbers. It reports whether that leaves no group out.
+func (g *gaps) seekInline(limit int64) (all bool) {
 	var n int64
 	for _, group := range g.groups {
-		n += group.numbers.Len()
+		if !group.resting {
+			n += group.numbers.Len()
+		}
 	}
-	return n
+	all = true
+	for _, group := range g.groups {
+		group.sought = !group.resting && n <= limit
+		all = all && group.sought
+	}
+	return all
 }
 
-// all returns every missing number.
-func (g *gaps) all() numset.Set {
+// seekMore adds the groups that are worth probing to the sought ones. It reports whether there were any.
+func (g *gaps) seekMore(s *snapshot, tail int64) (more bool) {
+	for _, group := range g.groups {
+		if !group.sought && group.worthProbing(s, tail) {
+			group.sought, more = true, true
+		}
+	}
+	return more
+}
+
+// sought returns the numbers of the sought groups.
+func (g *gaps) sought() numset.Set {
 	var set numset.Set
 	for _, group := range g.groups {
+		if !group.sought {
+			continue
+		}
 		for _, r := range group.numbers.Ranges() {
 			set.Add(r.First, r.Last)
 		}
@@ -135,28 +177,42 @@ func (g *gaps) all() numset.Set {
 	return set
 }
 
-// has reports whether the number is missing.
-func (g *gaps) has(n int64) bool {
-	return slices.ContainsFunc(g.groups, func(group *group) bool { return group.numbers.Has(n) })
+// groupOf returns the group of a number, or nil if the number is not missing. Rows come in order, so
+// it begins where the last search has ended.
+func (g *gaps) groupOf(n int64) *group {
+	for step := range g.groups {
+		if i := (g.lastFound + step) % len(g.groups); g.groups[i].numbers.Has(n) {
+			g.lastFound = i
+			return g.groups[i]
+		}
+	}
+	return nil
 }
+
+// has reports whether the number is missing.
+func (g *gaps) has(n int64) bool { return g.groupOf(n) != nil }
 
 // remove deletes a number that was found. It reports whether the number was missing.
 func (g *gaps) remove(n int64) bool {
-	for _, group := range g.groups {
-		if group.numbers.Has(n) {
-			group.numbers.Remove(n, n)
-			return true
-		}
+	group := g.groupOf(n)
+	if group != nil {
+		group.numbers.Remove(n, n)
+		group.changed = true
 	}
-	return false
+	return group != nil
 }
 
 // removeHoles deletes numbers that will never have a row.
 func (g *gaps) removeHoles(holes []numset.Range) {
+	if len(holes) == 0 {
+		return
+	}
 	for _, group := range g.groups {
+		before := group.numbers.Len()
 		for _, hole := range holes {
 			group.numbers.Remove(hole.First, hole.Last)
 		}
+		group.changed = group.changed || group.numbers.Len() < before
 	}
 }
 
@@ -171,16 +227,14 @@ func (g *gaps) someLookDead(s *snapshot, tail int64) bool {
 	return false
 }
 
-// recordProbe records that a statement with this snapshot has looked for every missing number.
-// The caller has already removed the numbers that the statement found. recordProbe drops the
+// recordProbe records that this snapshot sees no row of a missing number. The caller has looked for the
+// sought groups and removed what it found, and no other group was worth probing. recordProbe drops the
 // groups that are empty or dead.
 func (g *gaps) recordProbe(s *snapshot, tail int64) {
 	kept := g.groups[:0]
 	for _, group := range g.groups {
-		if group.numbers.Empty() || group.dead(s, tail) {
-			if group.mayHaveRow {
-				g.rowsToDelete = append(g.rowsToDelete, group.id)
-			}
+		if group.numbers.Empty() || group.sought && group.dead(s, tail) {
+			g.deleteRow(group)
 			continue
 		}
 		group.lastProbe = s
@@ -188,17 +242,14 @@ func (g *gaps) recordProbe(s *snapshot, tail int64) {
 	}
 	clear(g.groups[len(kept):])
 	g.groups = kept
+	g.rest(s, tail)
 }
 
-// worthProbing reports whether the snapshot shows a reason to look for the missing numbers:
-// some may have appeared, or may be dead.
-func (g *gaps) worthProbing(s *snapshot, tail int64) bool {
-	for _, group := range g.groups {
-		if group.lastProbe == nil || group.dead(s, tail) || group.lastProbe.finishedSince(s, group.horizon) {
-			return true
-		}
+// deleteRow makes the next settle delete the row of a group that has ended.
+func (g *gaps) deleteRow(ended *group) {
+	if ended.mayHaveRow {
+		g.rowsToDelete = append(g.rowsToDelete, ended.id)
 	}
-	return false
 }
 
 // anyUnprobed reports whether no statement has looked for some group since it was loaded.
@@ -258,6 +309,12 @@ func (s *snapshot) oldestBelow(limit uint64) (xid uint64, ok bool) {
 		return s.xip[0], true
 	}
 	return s.xmax, s.xmax < limit
+}
+
+// listedBelow returns the transactions below limit that s lists as unfinished.
+func (s *snapshot) listedBelow(limit uint64) []uint64 {
+	n, _ := slices.BinarySearch(s.xip, limit)
+	return s.xip[:n]
 }
 
 // finishedSince reports whether a transaction below limit was unfinished in s and had

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -126,8 +128,8 @@ func newLease(s *Store, w *watch, claim storage.Claim, match func(string) bool, 
 		l.nextHeal = s.pauses.nextCheck(claim.Shard, now, healEvery)
 	}
 	// Unsettled numbers count as missing until they are read again.
-	for id, numbers := range c.Gaps {
-		l.gaps.load(id, numbers)
+	for _, id := range slices.Sorted(maps.Keys(c.Gaps)) {
+		l.gaps.load(id, c.Gaps[id])
 	}
 	l.gaps.add(c.Unsettled, nil)
 	w.add(l)

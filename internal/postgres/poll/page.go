@@ -18,20 +18,17 @@ import (
 // proven read may pass it.
 
 // readPage reads the next rows of the message table, with at most so many messages of the route
-// (most). The same statement looks for the missing numbers, if there are few. The caller has read
-// the tail before.
+// (most). The same statement looks for the missing numbers that do not rest, if there are few. The
+// caller has read the tail before.
 func (l *lease) readPage(ctx context.Context, most int) error {
 	limit := l.stride.Page(most, l.store.cfg.PageSize)
 	l.mu.Lock()
 	pos := l.pos
-	inline := l.gaps.total() <= int64(l.store.cfg.InlineGaps)
-	var numbers []int64
-	if inline {
-		all := l.gaps.all()
-		numbers = slices.Collect(all.All())
-	}
+	seeksAll := l.gaps.seekInline(int64(l.store.cfg.InlineGaps))
+	sought := l.gaps.sought()
 	l.mu.Unlock()
-	if !inline {
+	numbers := slices.Collect(sought.All())
+	if !seeksAll {
 		if err := l.checkWriters(ctx, checkWritersOfManyGaps); err != nil {
 			return err
 		}
@@ -42,7 +39,7 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 		last = postgres.FarNumber - 1 // somebody has chosen any greater number by hand
 	}
 	began := l.StoreTime()
-	needProof := inline && l.reader.needProof
+	needProof := len(numbers) > 0 && l.reader.needProof
 	hasHoles := pos < l.cursor.Final
 	got, err := l.readChecked(ctx, numbers, numset.Range{First: pos + 1, Last: last}, limit, needProof || hasHoles)
 	if err != nil {
@@ -55,18 +52,16 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.raiseSeenXid(got)
-	if inline {
-		l.handOutFound(late, nil)
-		if got.stopped && len(fresh) == 0 {
-			return nil // the statement did not look for all missing numbers
-		}
-		l.afterProbe(got)
-	}
 	next := page{fresh, got.moreRows || cut, snapshot, began}
-	if !inline && l.gaps.worthProbing(snapshot, l.tail) {
-		l.startPassLocked(next)
+	if l.gaps.seekMore(snapshot, l.tail) {
+		l.startPassLocked(next) // it finds the late rows again, in their order among the others
 		return nil
 	}
+	l.handOutFound(late, nil)
+	if got.stopped && len(fresh) == 0 {
+		return nil // the statement did not look for all the numbers
+	}
+	l.afterProbe(got)
 	l.advance(next)
 	return nil
 }
@@ -105,7 +100,7 @@ func (l *lease) handOutFound(late []storage.Delivery, holes []numset.Range) {
 	l.handOut(late, holes)
 }
 
-// afterProbe records that a statement has looked for every missing number.
+// afterProbe records that a statement has looked for the sought groups, and that no other is worth probing.
 //
 // If some numbers look dead, it keeps them and sets reader.needProof. The next read then proves
 // that it sees every row, and only such a read can give numbers up. The proof takes the

@@ -12,13 +12,16 @@ import (
 	"github.com/postrider/postrider/internal/storage/numset"
 )
 
-// pass is a search for all missing numbers. If there are many, it takes several statements,
-// and no transaction stays open between them. The pass hands out the rows that its first
-// snapshot could see, in order of number. Newer rows wait until it has ended.
+// pass is a search for the numbers of the sought groups. If there are many, it takes several statements,
+// and no transaction stays open between them. The pass hands out the rows that its snapshot
+// could see, in order of number. Newer rows wait until it has ended.
 type pass struct {
-	remaining     []numset.Range // not looked for yet
-	firstSnapshot *snapshot      // of the first statement
-	pageAfter     page
+	remaining []numset.Range // not looked for yet
+	// snapshot is that of the page, by which the groups were chosen. A later one could see a row in a
+	// sought group, and an earlier row of its key in another. Without a page, all groups are sought, and
+	// it is that of the first statement.
+	snapshot  *snapshot
+	pageAfter page
 }
 
 func (l *lease) needsFirstPass() bool {
@@ -32,15 +35,14 @@ func (l *lease) needsFirstPass() bool {
 func (l *lease) startPass() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.gaps.seekAll()
 	l.startPassLocked(page{moreRows: true})
 }
 
-// startPassLocked begins a pass and holds the page back until the pass has ended. The pass
-// does not look for numbers that are missing in the page itself. Such a number may appear
-// now, and its message may follow a message of the page.
+// startPassLocked begins a pass and holds the page back until the pass has ended.
 func (l *lease) startPassLocked(pageAfter page) {
-	all := l.gaps.all()
-	l.pass = &pass{remaining: slices.Clone(all.Ranges()), pageAfter: pageAfter}
+	sought := l.gaps.sought()
+	l.pass = &pass{remaining: sought.Ranges(), snapshot: pageAfter.snapshot, pageAfter: pageAfter}
 }
 
 // stepPass runs one statement of the pass.
@@ -55,8 +57,8 @@ func (l *lease) stepPass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.firstSnapshot == nil {
-		p.firstSnapshot = got.snapshot
+	if p.snapshot == nil {
+		p.snapshot = got.snapshot
 	}
 	if got.stopped || got.moreRows {
 		remaining = rangesAbove(p.remaining, got.rows[len(got.rows)-1].Seq)
@@ -64,18 +66,24 @@ func (l *lease) stepPass(ctx context.Context) error {
 	p.remaining = remaining
 	holes := holesAmong(numbers, in, got, l.cursor.Final)
 	l.parkedNext = len(remaining) > 0 // a long pass must not delay retries
-	// Some rows committed after the first statement. Such a row may follow another one that
-	// also committed since then, and whose number the pass has already looked for. So it
-	// waits for the next pass.
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	// Some rows committed after the pass's snapshot. Such a row may follow another one that
+	// also committed since then, and whose number the pass has left out or already looked for. So it
+	// waits for the next search.
 	//
 	// An id that is unfinished even in this snapshot belongs to another cluster: the row was
 	// restored from a dump. It does not wait.
 	rows := slices.DeleteFunc(got.rows, func(d storage.Delivery) bool {
 		xid := got.xids[d.Seq]
-		return p.firstSnapshot.unfinished(xid) && !got.snapshot.unfinished(xid)
+		if !p.snapshot.unfinished(xid) || got.snapshot.unfinished(xid) {
+			return false
+		}
+		if g := l.gaps.groupOf(d.Seq); g != nil {
+			g.sought = false // it has a row, so it must not end as dead, whoever wrote that
+		}
+		return true
 	})
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.raiseSeenXid(got)
 	l.handOutFound(rows, holes.Ranges())
 	return nil
@@ -123,22 +131,22 @@ func (p *pass) nextStatement(size int) (numbers []int64, in numset.Range, limit 
 	return numbers, numset.Range{First: 1, Last: 0}, 0, remaining
 }
 
-// endPass records that a statement with the first snapshot has looked for all missing
-// numbers. Then it hands out the page that was held back.
+// endPass records that all rows which the pass's snapshot sees were found.
+// Then it hands out the page that was held back.
 func (l *lease) endPass() {
 	p := l.pass
 	l.pass = nil
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if p.firstSnapshot != nil {
-		l.gaps.recordProbe(p.firstSnapshot, l.tail)
+	if p.snapshot != nil {
+		l.gaps.recordProbe(p.snapshot, l.tail)
 	}
 	l.advance(p.pageAfter)
 }
 
 const (
 	checkWritersEvery = time.Second
-	// checkWritersOfManyGaps keeps the missing numbers of a backlog few. Each pass looks for all of them, and a
+	// checkWritersOfManyGaps keeps the missing numbers of a backlog few. A pass may look for all of them, and a
 	// producer with an earlier number of shards leaves most numbers missing.
 	checkWritersOfManyGaps = 100 * time.Millisecond
 )

@@ -73,6 +73,9 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 		l.parkedVersion++
 	}
 	if err != nil {
+		for _, g := range groups {
+			g.changed = true
+		}
 		return markDiskFull(err)
 	}
 	l.deadline = l.cursor.Deadline()
@@ -88,7 +91,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []storage.Outcome) error {
 	l.gaps.rowsToDelete = l.gaps.rowsToDelete[deleted:]
 	for _, g := range groups {
 		if saved, ok := progress.Gaps[g.id]; ok {
-			g.saved, g.mayHaveRow = saved, !saved.Empty()
+			g.mayHaveRow = !saved.Empty()
 		}
 		if g.horizon == 0 {
 			g.horizon, g.horizonAt = xid, time.Now()
@@ -106,8 +109,8 @@ func (l *lease) saveGroup(g *group, p *postgres.Progress) {
 		}
 		return
 	}
-	if !slices.Equal(g.saved.Ranges(), g.numbers.Ranges()) {
-		p.Gaps[g.id] = g.numbers.Clone()
+	if g.changed && (g.mayHaveRow || !g.numbers.Empty()) {
+		p.Gaps[g.id], g.changed = g.numbers.Clone(), false
 		g.mayHaveRow = true // even if the group ends before the settle returns
 	}
 }

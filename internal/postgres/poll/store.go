@@ -70,8 +70,8 @@ type Config struct {
 	// PageSize is the maximum number of rows that one statement reads. The default is 2000.
 	PageSize int
 	// InlineGaps is the maximum number of missing sequence numbers that every read looks for. If
-	// more are missing, a separate pass looks for them, and only when a snapshot shows that some
-	// may have been committed or rolled back. The default is 1000.
+	// more are missing, or only long transactions could fill them, a separate pass looks for them. It
+	// does so only when such a transaction has ended. The default is 1000.
 	InlineGaps int
 }
 
