@@ -1,29 +1,40 @@
 package relay
 
 import (
+	"errors"
+	"math"
+	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/stored"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
 // In a rolling deploy, an old worker can get a message whose type only the new code handles. The message and its key then
 // wait for a new worker. It gets no call, so it splits no batch and takes nothing from a rate limit.
+//
+// Only the holder of a lease parks such a message, and a relay's functions never change. So the function can only come
+// with a later lease, and it is enough that each new lease recalls the messages for which it has one.
 
 const (
 	// rolloutTime is how long such a message spends no attempts, as an unknown task of Django does.
 	rolloutTime = time.Hour
-	// It comes again after a tenth of its age, within these limits. So a large backlog costs the store little.
+	// It comes again after a tenth of its age, within these limits. One of a large backlog comes later; see spacing.
 	shortestRolloutWait = 10 * time.Second
 	longestRolloutWait  = time.Minute
+	// listAgainAfter is the pause after the store has failed to list the waiting messages.
+	listAgainAfter = time.Second
 )
 
 // lacksFunction reports whether the route's handler neither takes nor ignores the message.
-func (r *route) lacksFunction(m *outbox.Message) bool {
-	event := contract.EventOf(m)
-	return !r.events.Takes(event) && !r.events.Ignores(event)
+func (r *route) lacksFunction(m *outbox.Message) bool { return !r.knows(contract.EventOf(m)) }
+
+func (r *route) knows(event contract.Event) bool {
+	return r.events.Takes(event) || r.events.Ignores(event)
 }
 
 // awaitFunction snoozes a message without a function, or spends an attempt once the time of a rollout has passed. That time
@@ -43,6 +54,51 @@ func (w *worker) awaitFunction(it *item) {
 	}
 	wait := min(max(age/10, shortestRolloutWait), longestRolloutWait)
 	w.snooze(it, outbox.Snooze(wait.Truncate(time.Second), err))
+}
+
+// spacedSnooze returns a snooze for want of a function with its wait in the backlog. Requires route.mu.
+func (r *route) spacedSnooze(err error) error {
+	wait := r.returns.lengthen(outbox.SnoozeDelay(err))
+	for outbox.SnoozeDelay(err) > 0 { // its text has the usual wait
+		err = errors.Unwrap(err)
+	}
+	return outbox.Snooze(wait, err)
+}
+
+// recallWithFunction makes the messages due that earlier leases have parked for want of a function which this relay has.
+// It writes nothing for the others. A handler that does not declare its events, as that of Django's tasks, gets them all.
+// It works in pages and not while the lease is taken, because a backlog could take longer than a lease lasts.
+func (w *worker) recallWithFunction() {
+	if _, isHandler := w.r.can.inbox(); !isHandler || !w.lease.HadParked() {
+		return
+	}
+	for {
+		var seqs []int64
+		complete := w.spill.listParked(outbox.StateRetrying, math.MaxInt, func(row storage.ParkedRow) {
+			if row.Wait.Reason == waits.NoFunction && w.r.knows(row.Event) {
+				seqs = append(seqs, row.Seq)
+			}
+		})
+		w.settler.awaitRecall(seqs)
+		if complete || !backoff.Pause(w.ctx, listAgainAfter) {
+			return
+		}
+	}
+}
+
+// awaitRecall returns when the parked messages are due, or the worker ends.
+func (s *settler) awaitRecall(seqs []int64) {
+	if len(seqs) == 0 {
+		return
+	}
+	pages := slices.Collect(slices.Chunk(seqs, s.w.r.relay.sizes.SettleRows))
+	for _, page := range append(pages, nil) { // settleLoop takes the empty page once it has finished the one before
+		select {
+		case s.recallNext <- page:
+		case <-s.w.ctx.Done():
+			return
+		}
+	}
 }
 
 func (r *route) newNoFunctionLog() *summaryLog {

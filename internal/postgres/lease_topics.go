@@ -55,7 +55,7 @@ func (t taker) setTopics(ctx context.Context, tx pgx.Tx, taken map[string]*Curso
 		if err := c.arrangeKeys(ctx, tx, wanted[route].claim.Request); err != nil {
 			return err
 		}
-		if c.AnyParked && (changed || len(v.Subscriptions()) > 1) {
+		if c.AnyParked {
 			if _, err := tx.Exec(ctx, t.schema.SQL(recallWaitingSQL), route, t.shard); err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/waits"
 )
@@ -226,13 +227,14 @@ func errorText(s string) string {
 const (
 	// holdLeaseSQL locks the cursor's row, which a takeover updates. So a relay that was replaced changes nothing.
 	holdLeaseSQL = `SELECT count(*) FROM (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $3 FOR UPDATE) AS held`
-	// recallSQL makes pending messages due at once. The concatenation hides the index of the state from the planner.
-	recallSQL = `UPDATE {s}.parked SET due_at = ` + recalledSQL + `, changed_at = clock_timestamp() WHERE ` + numberedSQL + `
-		AND state || '' = 'pending' AND EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $4)`
+	// recallSQL is storage.Lease.Recall. The concatenation hides the index of the state from the planner.
+	recallSQL = `UPDATE {s}.parked SET due_at = ` + recalledSQL + `, changed_at = clock_timestamp(), ` + errortext.SetRecalledSQL + ` WHERE ` + numberedSQL + `
+		AND (state || '' = 'pending' OR state || '' = 'retrying' AND due_at > clock_timestamp() AND ` + errortext.ReasonSQL + ` = 'no_function')
+		AND EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $4)`
 )
 
 // Recall makes the messages with these sequence numbers due immediately, if they are parked as
-// pending. If another relay has taken over, the error is storage.ErrFenced and nothing is changed.
+// pending or wait for a function. If another relay has taken over, the error is storage.ErrFenced and nothing is changed.
 // See storage.Lease.
 func (c *Cursor) Recall(ctx context.Context, seqs []int64) error {
 	var held int

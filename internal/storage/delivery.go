@@ -3,6 +3,7 @@ package storage
 import (
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/internal/storage/waits"
@@ -189,12 +190,16 @@ type ParkedRow struct {
 	Key          string
 	Closes       bool // later messages of its key wait for it
 	Wait         waits.Wait
+	Event        contract.Event // zero unless the reason is waits.NoFunction
 }
 
-// ScanParkedRow reads the number, the arrival, the key and closes, and then the columns of errortext.RowSQL.
+// ScanParkedRow reads the number, the arrival, the key, closes, the topic and the type, and then the columns of errortext.RowSQL.
 func ScanParkedRow(scan func(...any) error) (row ParkedRow, err error) {
 	var facts errortext.Row
-	err = scan(append([]any{&row.Seq, &row.Arrival, &row.Key, &row.Closes}, facts.Targets()...)...)
-	row.Wait = facts.Wait()
+	var event contract.Event
+	err = scan(append([]any{&row.Seq, &row.Arrival, &row.Key, &row.Closes, &event.Topic, &event.Type}, facts.Targets()...)...)
+	if row.Wait = facts.Wait(); row.Wait.Reason == waits.NoFunction { // other rows may lack a copy of their message
+		row.Event = event
+	}
 	return row, err
 }

@@ -144,7 +144,7 @@ func (l *lease) Discarded(ctx context.Context, seqs []int64) ([]int64, error) {
 
 // listParkedSQL compares whole rows, so that only the index of the state fits. The primary key would scan
 // the messages of all other states.
-const listParkedSQL = `SELECT seq, arrival, key, closes, ` + errortext.RowSQL + ` FROM {s}.parked
+const listParkedSQL = `SELECT seq, arrival, key, closes, topic, type, ` + errortext.RowSQL + ` FROM {s}.parked
 	WHERE (state, route, shard, seq) > ($3, $1, $2, $4) AND (state, route, shard) <= ($3, $1, $2)
 	ORDER BY state, route, shard, seq LIMIT $5`
 

@@ -78,7 +78,7 @@ func TestPlansOnLargeTables(t *testing.T) {
 	}
 	w.rewrite = nil
 
-	for _, part := range []string{"= 'pending' AND EXISTS (SELECT FROM ", "WITH RECURSIVE earliest"} {
+	for _, part := range []string{"state || '' = 'pending' OR ", "WITH RECURSIVE earliest"} {
 		if !slices.ContainsFunc(statements, func(sql string) bool { return strings.Contains(sql, part) }) {
 			t.Errorf("no statement with %q was run", part)
 		}

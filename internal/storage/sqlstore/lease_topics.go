@@ -28,7 +28,7 @@ func (l *lease) chooseTopics(ctx context.Context, tx *transaction, isNew bool) (
 	}
 	c := all[0]
 	c.To, c.New = l.claim.To, isNew
-	changed, err := c.Acquire(l.claim.Request, l.claim.Topics)
+	_, err = c.Acquire(l.claim.Request, l.claim.Topics)
 	if err == nil {
 		l.takesTopic, err = topics.Matcher(c.Topics)
 	}
@@ -41,9 +41,8 @@ func (l *lease) chooseTopics(ctx context.Context, tx *transaction, isNew bool) (
 	if _, err := c.ArrangeKeys(ctx, l.claim.Request, parkedKeys{tx, l.claim.Route, l.claim.Shard}); err != nil {
 		return nil, err
 	}
-	if l.claim.Topics = c.Topics; changed || len(c.Subscriptions()) > 1 {
-		_, err = tx.ExecContext(ctx, recallWaitingSQL, l.claim.Route, l.claim.Shard)
-	}
+	l.claim.Topics = c.Topics
+	_, err = tx.ExecContext(ctx, recallWaitingSQL, l.claim.Route, l.claim.Shard)
 	return c, err
 }
 

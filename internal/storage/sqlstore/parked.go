@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/inflight"
 	"github.com/postrider/postrider/internal/storage/sqltx"
 )
@@ -97,12 +98,13 @@ func loadClosedKeys(ctx context.Context, tx *transaction, claim *storage.Claim) 
 const (
 	// lockLeaseSQL finds the cursor's row only if it has the lease's token. It changes nothing.
 	lockLeaseSQL = `UPDATE postrider_cursor SET token = token WHERE route = ? AND shard = ? AND token = ?`
-	// recallSQL makes pending messages due at once. ?3 has their numbers.
-	recallSQL = `UPDATE postrider_parked {index PRIMARY} SET due = ` + recalledDueSQL + `, changed_at = {now}
-	WHERE route = ?1 AND shard = ?2 AND state = 'pending' AND seq {in ?3}`
+	// recallSQL is storage.Lease.Recall. ?3 has the numbers.
+	recallSQL = `UPDATE postrider_parked {index PRIMARY} SET due = ` + recalledDueSQL + `, changed_at = {now}, ` + errortext.SetRecalledSQL + `
+	WHERE route = ?1 AND shard = ?2 AND seq {in ?3}
+		AND (+state = 'pending' OR +state = 'retrying' AND +due > {now} AND ` + errortext.ReasonSQL + ` = 'no_function')`
 )
 
-// Recall makes the messages with these numbers due at once, if they are parked as pending. The
+// Recall makes the messages with these numbers due at once, if they are pending or wait for a function. The
 // error wraps storage.ErrFenced if another relay has taken over. Recall implements storage.Lease.
 func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	err := l.write(ctx, func(ctx context.Context, tx *transaction) error {

@@ -183,7 +183,7 @@ func (l *lease) dueArrivals(ctx context.Context, band inflight.Band, max int) ([
 	return arrivals, nil
 }
 
-const listParkedSQL = `SELECT seq, arrival, key, closes, ` + errortext.RowSQL + ` FROM postrider_parked {index by_state}
+const listParkedSQL = `SELECT seq, arrival, key, closes, coalesce(topic, ''), coalesce(type, ''), ` + errortext.RowSQL + ` FROM postrider_parked {index by_state}
 	WHERE route = ? AND state = ? AND shard = ? AND seq > ? ORDER BY seq LIMIT ?`
 
 // HadParked implements storage.Lease. The lease does not know.

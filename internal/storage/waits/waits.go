@@ -39,6 +39,7 @@ const (
 	// Snoozed means that the error comes from outbox.Snooze.
 	Snoozed Reason = "snoozed"
 	// NoFunction means that the handler neither takes nor ignores its type. Until it spends attempts, it is snoozed.
+	// A new lease recalls it if its relay has the function.
 	NoFunction Reason = "no_function"
 	// Incomplete means that its handler has committed the inbox record without all of its work.
 	Incomplete Reason = "incomplete"

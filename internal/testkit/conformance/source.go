@@ -9,7 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/storage/errortext"
+	"github.com/postrider/postrider/internal/storage/waits"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -360,6 +363,41 @@ func pageTests[Tx any]() []storeTest[Tx] {
 			r.expect(lease, "d")
 			r.ok("recall", lease.Recall(r.ctx, numbers(c[0]))) // c is gone
 			r.quiet(lease)
+		}},
+		{name: "messages that wait for a function are listed and called back", run: func(r *storeRig[Tx]) {
+			withoutFunction := func(d storage.Delivery, attempts int) storage.Outcome {
+				o := retrying(d, time.Hour)
+				o.Attempts, o.Error, o.Facts = attempts, errortext.NoFunction+" it", because(waits.NoFunction)
+				return o
+			}
+			r.enqueue(message("k", "a"), message("k", "b"), message("k", "c"), message("", "d"))
+			first := r.acquire()
+			got := r.expect(first, "a", "b", "c", "d")
+			r.settle(first, slices.Concat([]storage.Outcome{pending(got[0], time.Microsecond), withoutFunction(got[3], 2)}, blocked(got[1], got[2]))...)
+			r.settle(first, sent(r.expect(first, "a")...)...)
+			next := r.expect(first, "b", "c") // their rows have had no copy so far
+			r.settle(first, withoutFunction(next[0], 0), blocked(next[1])[0])
+			r.ok("close", first.Close(r.ctx))
+
+			lease := r.acquire()
+			r.quiet(lease)
+			rows, err := lease.ListParked(r.ctx, string(outbox.StateRetrying), 0, 10)
+			r.ok("list", err)
+			if len(rows) != 2 || rows[0].Event != contract.EventOf(&got[1].Message) || rows[1].Event != contract.EventOf(&got[3].Message) {
+				r.tb.Fatalf("got %+v, want the events of b and d", rows)
+			}
+			r.ok("recall", lease.Recall(r.ctx, []int64{got[3].Seq}))
+			if d := r.expect(lease, "d")[0]; d.Attempts != 2 || d.Wait.Reason != waits.None {
+				r.tb.Errorf("got %+v, want its attempts and no reason", d)
+			}
+			r.ok("recall", lease.Recall(r.ctx, []int64{got[1].Seq}))
+			b := r.expect(lease, "b")
+			if b[0].Retried || b[0].Place != storage.PlaceKept {
+				r.tb.Errorf("got %+v, want it at its place, and not as an operator's retry", b[0])
+			}
+			r.quiet(lease)
+			r.settle(lease, sent(b...)...)
+			r.expect(lease, "c")
 		}},
 		{name: "calling back is fenced", run: func(r *storeRig[Tx]) {
 			r.enqueue(message("", "a"))

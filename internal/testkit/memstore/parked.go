@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
 	"github.com/postrider/postrider/internal/storage/errortext"
 	"github.com/postrider/postrider/internal/storage/inflight"
@@ -315,7 +316,15 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 		return err
 	}
 	for _, seq := range seqs {
-		if p := l.cursor.parked[seq]; p != nil && p.state == outbox.StatePending && !p.inFlight {
+		p := l.cursor.parked[seq]
+		if p == nil || p.inFlight {
+			continue
+		}
+		if p.state == outbox.StateRetrying && p.err.Reason == waits.NoFunction && p.due.After(time.Now()) {
+			p.setError(errortext.Write(waits.Facts{GiveUp: p.err.GiveUp}, ""))
+			l.cursor.setState(p, outbox.StatePending, p.closesKey, p.due)
+		}
+		if p.state == outbox.StatePending {
 			l.cursor.recall(p)
 		}
 	}
@@ -341,7 +350,11 @@ func (l *lease) ListParked(_ context.Context, state string, after int64, limit i
 	var list []storage.ParkedRow
 	for seq, p := range l.cursor.parked {
 		if string(p.state) == state && seq > after {
-			list = append(list, storage.ParkedRow{Seq: seq, Arrival: p.arrival, Key: p.message.Key, Closes: p.closesKey, Wait: p.err.Wait()})
+			row := storage.ParkedRow{Seq: seq, Arrival: p.arrival, Key: p.message.Key, Closes: p.closesKey, Wait: p.err.Wait()}
+			if row.Wait.Reason == waits.NoFunction {
+				row.Event = contract.EventOf(&p.message)
+			}
+			list = append(list, row)
 		}
 	}
 	slices.SortFunc(list, func(a, b storage.ParkedRow) int { return cmp.Compare(a.Seq, b.Seq) })

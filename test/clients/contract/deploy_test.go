@@ -126,6 +126,21 @@ func testTypeWithoutAFunctionWaits(t *testing.T, db *database, w *worker) {
 	expectNoFunction(db, w, "billing", refund, `topic "orders", type "order.refunded"`)
 	db.awaitStanding("billing", behind, outbox.StateBlocked)
 	db.awaitStory("billing", key, "0")
+	moveFarBack(db, "billing", key)
+}
+
+// moveFarBack gives a key's waiting message on shard 0 the due time of one in a large backlog. So it is only handled in
+// time if a new worker recalls it.
+func moveFarBack(db *database, handler, key string) {
+	db.t.Helper()
+	table, where := db.prefix+"parked", fmt.Sprintf(" WHERE route = '%s' AND shard = 0 AND ", handler)
+	var seq int64
+	check(db.t, db.QueryRow("SELECT seq FROM "+table+" AS p"+where+"state = 'retrying' AND p.key = '"+key+"'").Scan(&seq))
+	later := "due = due + 3600000000"
+	if db.isPostgres() {
+		later = "due_at = due_at + interval '1 hour'"
+	}
+	db.execute(fmt.Sprint("UPDATE ", table, " SET ", later, where, "seq = ", seq))
 }
 
 // expectNoFunction checks that a message waits without spending attempts, and that its error names the line to add.

@@ -173,7 +173,7 @@ func (c *checker) listsFailureWithoutFunction(name string) bool {
 const (
 	// rolloutTime is how long a message without a function spends no attempt.
 	rolloutTime = time.Hour
-	// rolloutWait is the longest snooze of such a message.
+	// rolloutWait is how long such a message may still wait after the last relay without its function has ended.
 	rolloutWait = time.Minute
 )
 

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -93,6 +94,7 @@ func giveUpPlans() []directed {
 			{Do: load{Name: "doomed-r1", Topics: []string{"b", "c"}, Count: 12, Keys: 2, Answers: []answer{permanent}}},
 		}}},
 		{name: "deploy-adds-a-function", long: true, plan: addedFunction(5*time.Second, 2)},
+		{name: "deploy-adds-a-function-for-a-backlog", on: onMemory, plan: backlogWithoutFunction()},
 	}
 }
 
@@ -105,6 +107,15 @@ func addedFunction(at time.Duration, relays int) plan {
 		{Do: load{Name: "known", Topics: onlyA, Count: 6 * relays, Keys: 3, Over: 12 * time.Second}},
 		{at, deploy{Change: "Function", Overlap: 3 * time.Second}},
 	}}
+}
+
+// backlogWithoutFunction has so many messages wait that most would come back by themselves only minutes after the deploy.
+// A restart that brings no function comes first.
+func backlogWithoutFunction() plan {
+	p := addedFunction(30*time.Second, 2)
+	backlog := load{Name: "backlog", Type: addedType, Topics: onlyA, Count: 400, Keys: 400}
+	p.Steps = slices.Insert(p.Steps, len(p.Steps)-1, step{Do: backlog}, step{15 * time.Second, restart{}})
+	return p
 }
 
 // The checker rules out an attempt within the hour, and a give-up. After the deploy, an operator retries the messages.

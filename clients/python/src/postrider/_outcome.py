@@ -36,6 +36,10 @@ class Unstarted(Exception):
     """The call has waited, and the relay no longer lets its handler start."""
 
 
+class AwaitsFunction(Snooze):
+    """Only a worker with other code can handle the message. The relay offers it to each new one at once."""
+
+
 def unwrap(error: BaseException) -> BaseException:
     while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:  # as from a TaskGroup
         error = error.exceptions[0]
@@ -58,7 +62,8 @@ def of_function(error: BaseException) -> Result:
         return UNSTARTED
     if isinstance(error, Snooze):
         delay = min(max(error.delay, timedelta(0)), _MAX_SNOOZE) // timedelta(milliseconds=1)
-        return {**_result("snooze", str(error)), "delay_ms": delay}
+        result = {**_result("snooze", str(error)), "delay_ms": delay}
+        return {**result, "no_function": True} if isinstance(error, AwaitsFunction) else result
     text = _describe(error)
     if isinstance(error, PermanentError):
         return _result("permanent", text)

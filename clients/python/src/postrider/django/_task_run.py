@@ -18,7 +18,6 @@ from django.utils import timezone
 from django.utils.module_loading import import_string
 
 from .. import _drivers, _handler, _outcome
-from .._errors import Snooze
 from .._message import Received, new_id
 from .._relay import log
 from .._side_effect import until_timeout
@@ -123,10 +122,10 @@ def were_refused(result: Any, error: TypeError) -> bool:
 
 
 def _snooze_during_deploy(message: Received[TaskCall], problem: str) -> None:
-    """Raise Snooze if the message is so young that a worker with the right code may still come."""
+    """Snooze the message if it is so young that a worker with the right code may still come."""
     if message.enqueued_at and datetime.now(UTC) - message.enqueued_at <= _DEPLOY_DURATION:
         _warn_once(problem)
-        raise Snooze(_DEPLOY_DELAY, problem)
+        raise _outcome.AwaitsFunction(_DEPLOY_DELAY, problem)
 
 
 @lru_cache

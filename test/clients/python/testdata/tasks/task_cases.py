@@ -116,8 +116,11 @@ class Worker(TransactionTestCase):
             self.assertEqual(work("--queue", "default"), [])
         self.assertIn("store.tasks.write", logs.output[0])
         self.assertIn(result.id, listed("retrying"))
-        retry = ["postrider", "retry", "--db", database_url(), result.id]
-        subprocess.run(retry, check=True, capture_output=True)
+        with connection.cursor() as cursor:  # as if it were far back in a large backlog
+            if connection.vendor == "postgresql":
+                cursor.execute("UPDATE postrider.parked SET due_at = due_at + interval '1 hour'")
+            else:
+                cursor.execute("UPDATE postrider_parked SET due = due + 3600000000")
         self.assertEqual(work("--queue", "default"), ["new"])
 
     def test_all_kinds_of_handler_are_found(self):
