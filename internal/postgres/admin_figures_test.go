@@ -75,6 +75,19 @@ func TestStatusReadsFewOfManyFailedMessages(t *testing.T) {
 	}
 }
 
+func TestTheSizeOnDiskIncludesParkedRows(t *testing.T) {
+	pool := open(t)
+	failed(t, pool, 2000)
+	var parked int64
+	if err := pool.QueryRow(t.Context(), `SELECT pg_total_relation_size('postrider.parked')`).Scan(&parked); err != nil {
+		t.Fatal(err)
+	}
+	status, err := postgres.NewAdmin(pool, "").Status(t.Context(), admin.StatusOptions{})
+	if err != nil || status.Stored.Bytes < parked {
+		t.Errorf("got %d bytes and %v, but the parked rows alone take %d", status.Stored.Bytes, err, parked)
+	}
+}
+
 // A figure that takes too long is unknown. The others are there, and a check fails.
 func TestASlowFigureIsUnknown(t *testing.T) {
 	testsize.Slow(t)
@@ -94,7 +107,7 @@ func TestASlowFigureIsUnknown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(status.Routes) != 2 || !slices.Contains(status.Unknown, admin.FigureParked) || !slices.Contains(status.Unknown, admin.FigureLastError) || slices.Contains(status.Unknown, admin.FigureStored) {
+	if len(status.Routes) != 2 || !slices.Contains(status.Unknown, admin.FigureParked) || !slices.Contains(status.Unknown, admin.FigureLastError) || slices.Contains(status.Unknown, admin.FigureOldestPending) {
 		t.Errorf("unknown: %v, routes %+v", status.Unknown, status.Routes)
 	}
 	if !slices.ContainsFunc(status.Findings(0), func(f admin.Finding) bool { return f.Bad && f.Kind == admin.KindUnknown }) {

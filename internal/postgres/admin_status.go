@@ -50,6 +50,9 @@ const (
 	storedSQL = `SELECT pg_total_relation_size({logname}::regclass), (SELECT created_at FROM {log}
 		WHERE seq > coalesce((SELECT low FROM {s}.retention WHERE shard = {shard}), 0) ORDER BY seq LIMIT 1)`
 
+	// storedElsewhereSQL adds a row for the other tables with messages. A parked row can have a whole copy of its message.
+	storedElsewhereSQL = ` UNION ALL SELECT pg_total_relation_size($1::text::regclass) + pg_total_relation_size($2::text::regclass), NULL`
+
 	recentTopicsSQL = `SELECT topic, count(*), max(created_at) FROM (SELECT topic, created_at FROM {log} ORDER BY seq DESC LIMIT $1) AS n GROUP BY topic`
 )
 
@@ -129,7 +132,7 @@ func (r *statusReader) read(ctx context.Context, tx pgx.Tx, o admin.StatusOption
 	}
 	figures := []figure{
 		query(admin.FigureOldestPending, onEachLog(oldestPendingSQL), r.oldest),
-		query(admin.FigureStored, onEachLog(storedSQL), r.stored),
+		query(admin.FigureStored, onEachLog(storedSQL)+storedElsewhereSQL, r.stored, r.schema.Table("parked"), r.schema.Table("timer")),
 		query(admin.FigureParked, countParkedSQL, r.count, o.CountUpTo, statecount.Sample),
 		query(admin.FigureParked, retryingSQL, r.retrying, o.CountUpTo, statecount.Sample),
 		query(admin.FigureParked, heldKeysSQL, r.held(o.CountUpTo), o.CountUpTo),
