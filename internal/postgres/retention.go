@@ -90,7 +90,8 @@ const (
 			FROM page GROUP BY topic, expired OFFSET 0) AS t, unnest(seqs) AS n WHERE numbers @> n),
 		waiting AS MATERIALIZED (SELECT range_agg(w.numbers) AS numbers, min(greatest(lower(w.numbers), $2 + 1)) AS first FROM (
 				SELECT unnest(unsettled) FROM cursors WHERE NOT absent UNION ALL
-				SELECT unnest(numbers) FROM {s}.gap WHERE shard = $1 AND route <> ALL ($9::text[])) AS w (numbers)
+				SELECT unnest(numbers) FROM {s}.gap WHERE shard = $1 AND route <> ALL ($9::text[])
+					AND numbers && int8range($2, (SELECT seq FROM last), '(]')) AS w (numbers)
 			WHERE w.numbers && int8range($2, (SELECT seq FROM last), '(]')),
 		followers AS MATERIALIZED (SELECT f.seq FROM cursors AS c CROSS JOIN LATERAL (
 				SELECT seq FROM {s}.parked WHERE route = c.route AND shard = $1 AND seq > $2 AND seq <= (SELECT seq FROM last)
