@@ -118,8 +118,11 @@ func TestATurnCostsTheSameHoweverManyMessagesStay(t *testing.T) {
 	for _, kept := range []int{20_000, 2_000_000} {
 		synctest.Test(t, func(t *testing.T) {
 			l := leftovers{progress: Progress{Done: int64(kept)}, free: func(int64) bool { return false }}
-			if rows := l.turn(); rows != kept {
-				t.Fatalf("the first sweep looked at %d of %d messages", rows, kept)
+			if rows := l.turn(); rows > 2*mostInVain {
+				t.Fatalf("the first turn looked at %d of %d messages", rows, kept)
+			}
+			for l.log.leftovers.running {
+				l.turn()
 			}
 			for range kept / mostInVain {
 				if rows := l.turn(); rows != mostInVain {
@@ -138,10 +141,26 @@ func TestATurnCostsTheSameHoweverManyMessagesStay(t *testing.T) {
 	}
 }
 
+// Each process has one turn. The later half of the messages is free, so 100 turns miss it with a chance of 2 to the -100.
+func TestSingleRunsReachTheLaterLeftovers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const kept = 2_000_000
+		for range 100 {
+			l := leftovers{progress: Progress{Done: kept}, free: func(seq int64) bool { return seq > kept/2 }}
+			if l.turn(); l.progress.Low != 0 {
+				t.Fatalf("the progress is %+v", l.progress)
+			} else if l.last == kept {
+				return
+			}
+		}
+		t.Error("no run has reached the last message")
+	})
+}
+
 func TestARestingSweepEndsWhenTheNumbersAreReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leftovers{progress: Progress{Done: 5 * mostInVain}, free: func(int64) bool { return false }}
-		l.turn()
+		l.log.mayRest = true
 		l.turn()
 		l.progress = Progress{Done: 100}
 		l.turn()

@@ -4,8 +4,10 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"github.com/postrider/postrider/internal/storage"
@@ -94,8 +96,7 @@ type Log struct {
 	again     bool      // the current page belongs to it
 	inVain    int       // see mostInVain
 	restUntil time.Time // when it goes on
-	// mayRest is false in the first sweep. A process that is often restarted would never reach the last leftovers.
-	mayRest bool
+	mayRest   bool      // a sweep has ended, or the first one has jumped
 }
 
 // Next returns the page to clean. The store then calls Step or Fail, or Next to repeat the page.
@@ -135,15 +136,21 @@ func (l *Log) Step(p Progress, found Found) (next Progress, more bool) {
 	return p, found.Full
 }
 
-// restIfInVain follows each page of leftovers.
+// restIfInVain follows each page of leftovers. The first sweep jumps to a random place before it rests. Otherwise a process
+// that runs only once, or is often restarted, would never reach the later leftovers.
 func (l *Log) restIfInVain(found Found) {
 	if found.Deleted == 0 {
 		l.inVain += found.Rows
 	}
-	if !l.leftovers.running {
+	switch {
+	case !l.leftovers.running:
 		l.mayRest = true
-	} else if l.mayRest && l.inVain >= mostInVain {
+	case l.inVain < mostInVain:
+	case l.mayRest:
 		l.inVain, l.restUntil = 0, time.Now().Add(minPause)
+	default:
+		l.inVain, l.mayRest = 0, true
+		l.leftovers.skip(rand.Int64N(max(l.upTo-l.leftovers.position, 1)))
 	}
 }
 
@@ -270,6 +277,12 @@ func (s *sweep) step(last, first int64, more bool) (free int64) {
 		return s.firstNeeded - 1
 	}
 	return last
+}
+
+// skip leaves numbers out, which count as needed.
+func (s *sweep) skip(numbers int64) {
+	s.firstNeeded = cmp.Or(s.firstNeeded, s.position+1)
+	s.position += numbers
 }
 
 // endPage notes the end of a page.
