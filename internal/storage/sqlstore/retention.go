@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/postrider/postrider/internal/storage"
@@ -78,12 +79,22 @@ func (s *Store) cleanLog(ctx context.Context, shard int, keep storage.Retention)
 			if err := tx.lock(ctx, lockRoutesSQL); err != nil {
 				return err
 			}
+			locked := page.absent // so that none comes back with more topics before the commit
+			if err := tx.coverage().LockCursors(ctx, shard, locked); err != nil {
+				return err
+			}
 			if page, err = readCleanPage(ctx, tx, shard, in, keep); err != nil || len(page.deletable) == 0 {
 				return err
+			}
+			if !slices.Equal(page.absent, locked) {
+				return errRoutesChanged
 			}
 			deleted, err = sqltx.Affected(tx.ExecContext(ctx, logSQL(deleteLogSQL, shard), numbers(page.deletable)))
 			return err
 		})
+	}
+	if errors.Is(err, errRoutesChanged) {
+		return 0, true, nil
 	}
 	if err != nil {
 		c.log.Fail()
@@ -100,13 +111,17 @@ func (s *Store) cleanLog(ctx context.Context, shard int, keep storage.Retention)
 	return deleted, more, nil
 }
 
+// errRoutesChanged makes cleanLog repeat its page.
+var errRoutesChanged = errors.New("other routes are absent now")
+
 // logPage is a part of a message table, as one statement saw it.
 type logPage struct {
-	deletable   []int64 // the numbers that can be deleted
-	firstNeeded int64   // the lowest number that cannot be deleted; 0: there is none
-	lastOld     int64   // the last number that is old enough; 0: there is none
-	lookedUpTo  int64   // the number up to which the statement has looked; 0: it has not looked
-	rows        int     // how many it has looked at
+	deletable   []int64  // the numbers that can be deleted
+	firstNeeded int64    // the lowest number that cannot be deleted; 0: there is none
+	lastOld     int64    // the last number that is old enough; 0: there is none
+	lookedUpTo  int64    // the number up to which the statement has looked; 0: it has not looked
+	rows        int      // how many it has looked at
+	absent      []string // the routes that it has passed, sorted
 }
 
 // cleanRow is a row of cleanPageSQL.
@@ -122,7 +137,7 @@ func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, kee
 	if s == nil {
 		return p, err
 	}
-	p.lookedUpTo = min(in.UpTo, s.ReadByPresent())
+	p.lookedUpTo, p.absent = min(in.UpTo, s.ReadByPresent()), slices.Sorted(slices.Values(s.Absent()))
 	rows, err := collect(ctx, q, func(scan func(...any) error, r *cleanRow) error {
 		return scan(&r.seq, &r.topic, &r.old, &r.recentlyDue, &r.expired)
 	}, logSQL(cleanPageSQL, shard), in.After, p.lookedUpTo, cleanPage, keep.Sent.Microseconds())
