@@ -113,9 +113,11 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 		}
 	}
 	diskFull := slices.ContainsFunc(s.Found, func(f Finding) bool { return f.Kind == KindDisk })
+	wouldClean := s.wouldClean()
 	for i := range s.Routes {
 		check := routeCheck{RouteStatus: &s.Routes[i], now: s.At, maxAge: maxAge, diskFull: diskFull, noRelays: len(s.Relays) == 0}
 		check.hasSpares = s.hasSpares(s.Routes[i].Name)
+		check.wouldClean = wouldClean
 		check.mayBeRenamed = s.mayBeRenamed(s.Routes[i].Name)
 		for _, f := range check.findings() {
 			f.Route = s.Routes[i].Name

@@ -25,6 +25,7 @@ type routeCheck struct {
 
 	hasSpares    bool // it has more relays than shards
 	mayBeRenamed bool // a new route waits, which may continue this one
+	wouldClean   bool // see Status.wouldClean
 }
 
 // findings returns the route's findings, without its name.
@@ -206,8 +207,15 @@ func (r routeCheck) paused() Finding {
 	if r.PausedNote != "" {
 		effect = append(effect, phrase.About(r.PausedNote, "The reason given is "+strconv.Quote(r.PausedNote)+"."))
 	}
+	steps := []phrase.Step{phrase.Run("resume "+cmdline.Operand(r.Name), "when the reason for the pause is over")}
+	if r.stopsCleanup() {
+		f.Bad, effect = true, append(effect, keepsAllTopics)
+	}
+	if f.Bad && r.Orphaned && !r.mayBeRenamed {
+		steps = append(steps, r.howToRemove())
+	}
 	f.describe(effect...)
-	f.advise(phrase.Run("resume "+cmdline.Operand(r.Name), "when the reason for the pause is over"))
+	f.advise(steps...)
 	return f
 }
 
@@ -217,6 +225,9 @@ func (r routeCheck) orphaned() Finding {
 	effect := []phrase.Sentence{r.noneWaiting(), phrase.Fact("New ones will wait until a " + r.sender() + " starts.")}
 	if f.Bad {
 		effect = []phrase.Sentence{r.waiting(), phrase.Fact("Nothing is sent until a " + r.sender() + " starts."), keptUnlessExpired}
+	}
+	if r.stopsCleanup() {
+		f.Bad, effect = true, append(effect, keepsAllTopics)
 	}
 	if r.diskFull {
 		f.describe(append(effect, phrase.Fact("A "+r.sender()+" that cannot write to the full disk also appears to be stopped."))...)
@@ -230,6 +241,22 @@ func (r routeCheck) orphaned() Finding {
 	}
 	f.advise(append(r.howToStart(), r.howToRemove())...)
 	return f
+}
+
+// keepsAllTopics says what follows from stopsCleanup.
+var keepsAllTopics = phrase.Fact("Its last relay had retention.sent: keep, so no message of any topic is deleted. " +
+	"If that is intended, give the other relays the same setting.")
+
+// stopsCleanup reports whether the outbox grows forever, only because of this route, which nobody serves.
+func (r routeCheck) stopsCleanup() bool {
+	return r.Orphaned && r.RetentionSent == "keep" && r.wouldClean
+}
+
+// wouldClean reports whether routes have relays, and all of those take their retention from the other routes.
+func (s *Status) wouldClean() bool {
+	isServed := func(r RouteStatus) bool { return !r.Orphaned }
+	hasOwn := func(r RouteStatus) bool { return isServed(r) && r.RetentionSent != "" }
+	return slices.ContainsFunc(s.Routes, isServed) && !slices.ContainsFunc(s.Routes, hasOwn)
 }
 
 // howToRemove returns the step for a route that is no longer needed. It is empty if no relay runs at
