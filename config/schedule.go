@@ -28,7 +28,7 @@ func (l *loader) schedules(list *yaml.Node, setting string) (all []relay.Schedul
 		if s.Topic == "" || s.Cron == "" {
 			return // schedule has reported it
 		}
-		isFirst, err := byTopic.Add(schedules.Definition(s), "in line "+strconv.Itoa(n.Line))
+		isFirst, err := byTopic.Add(schedules.Definition{Topic: s.Topic, Type: s.Type, Cron: s.Cron, TimeZone: s.TimeZone}, "in line "+strconv.Itoa(n.Line))
 		if err != nil { // it quotes values, which may come from secrets
 			l.problems.add(l.tree.at(n), setting, "its topic has a different schedule "+byTopic[s.Topic].Origin, schedules.KeepOne)
 		}

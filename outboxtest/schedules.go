@@ -34,6 +34,9 @@ type topicSchedule struct {
 func newScheduleClock(db any, plan typed.Plan) (scheduleClock, error) {
 	c := scheduleClock{start: time.Now(), schema: plan.Schema}
 	c.db, _ = db.(pgstore.DB) // planOf has checked it for each handler that can have a schedule
+	for i := range plan.Schedules {
+		plan.Schedules[i].Route = "" // without a broker, a Publish may have no route
+	}
 	if _, err := relay.New(relay.Config{Store: unusedStore{}, Routes: plan.Routes, Schedules: plan.Schedules, Lease: longLease}); err != nil {
 		return c, err
 	}

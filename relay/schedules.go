@@ -21,6 +21,8 @@ const (
 	schedulesEvery = time.Second
 	// schedulesAtLeastEvery is the longest time between two checks that the loop plans. The two clocks may drift apart.
 	schedulesAtLeastEvery = 24 * time.Hour
+	// doubtfulClockEvery replaces that while a clock is or was wrong, because its correction does not wake the loop.
+	doubtfulClockEvery = time.Minute
 )
 
 // scheduleLoop enqueues the runs of the relay's schedules. It asks the store only when a time has come, a lease was taken or
@@ -39,6 +41,7 @@ type scheduleLoop struct {
 	began    time.Time // the store's time at the first read; see noteClock
 	readAt   time.Time // when the last read was answered, by this process's clock
 	storeNow time.Time // the store's time in that answer
+	doubtful bool      // at the last read, the two clocks disagreed, or one of the schedules was ahead
 	due      time.Time // of the next run, by this process's clock; zero: there is none
 	failures int       // failed checks in a row
 	warned   bool      // a warning about them has been logged
@@ -78,13 +81,17 @@ func (l *scheduleLoop) logFirstTime() {
 // awaitNext waits until there is a reason for another check.
 func (l *scheduleLoop) awaitNext(ctx context.Context) {
 	until := time.Now().Add(schedulesAtLeastEvery)
+	if l.doubtful {
+		until = time.Now().Add(doubtfulClockEvery)
+	}
 	if !l.due.IsZero() && l.due.Before(until) {
 		until = l.due
 	}
 	for {
 		// The monotonic clock stands still while the machine is suspended, and the wall clock may be set back.
 		left := min(time.Until(until), time.Until(until.Round(0)))
-		if left <= 0 || !backoff.Pause(ctx, min(left, schedulesEvery)) || l.mayBeStale.Load() {
+		wasSetBack := time.Until(until.Round(0))-time.Until(until) > schedules.ClockSlack
+		if left <= 0 || wasSetBack || !backoff.Pause(ctx, min(left, schedulesEvery)) || l.mayBeStale.Load() {
 			return
 		}
 	}
@@ -123,6 +130,7 @@ func (l *scheduleLoop) enqueueDue(ctx context.Context) (anyDue bool, err error) 
 // dueRuns returns the runs that were due at the last read, and notes when the next one is.
 func (l *scheduleLoop) dueRuns(rows map[string]schedules.Row) (runs []schedules.Run, err error) {
 	var next time.Time
+	l.doubtful = len(l.own) > 0 && l.storeNow.Sub(l.readAt.Round(0)).Abs() > schedules.ClockSlack
 	for i := range l.own {
 		s := &l.own[i]
 		row, ok := rows[s.Topic]
@@ -130,6 +138,7 @@ func (l *scheduleLoop) dueRuns(rows map[string]schedules.Row) (runs []schedules.
 			return nil, fmt.Errorf("the schedule of topic %q was saved, but cannot be read", s.Topic)
 		}
 		s.id = row.ID
+		l.doubtful = l.doubtful || row.Reached.After(l.storeNow.Add(schedules.ClockSlack))
 		if at, ok := s.times.Newest(s.times.Reached(row.Reached, row.LastLocal), l.storeNow); ok {
 			run := schedules.RunOf(&row, s.Type, at)
 			run.Local = s.times.Local(at)

@@ -24,7 +24,7 @@ func (l *scheduleLoop) admit(ctx context.Context, shards int) bool {
 		return true
 	}
 	for i := range l.own {
-		l.own[i].Routes = l.routesOf(l.own[i].Topic)
+		l.own[i].Routes = l.routesOf(&l.own[i])
 	}
 	r := l.relay
 	reports, err := l.exchangeReports(shards)
@@ -38,16 +38,23 @@ func (l *scheduleLoop) admit(ctx context.Context, shards int) bool {
 	return r.refusal == nil
 }
 
-// routesOf returns the stored names of the relay's routes for a topic, or else of its first route.
-func (l *scheduleLoop) routesOf(topic string) (names []string) {
+// routesOf returns the stored names of the routes that a schedule belongs to; see Schedule.Route.
+func (l *scheduleLoop) routesOf(s *recurrence) (names []string) {
 	r := l.relay
-	for _, route := range r.config.Routes {
-		if topics.Match(route.Topics, topic) {
-			names = append(names, r.names.Stored(route.Name))
+	for _, belongs := range []func(Route) bool{
+		func(route Route) bool { return slices.Contains(s.routes, route.Name) },
+		func(route Route) bool { return slices.Contains(route.Topics, s.Topic) },
+		func(route Route) bool { return topics.Match(route.Topics, s.Topic) },
+		func(Route) bool { return true },
+	} {
+		for _, route := range r.config.Routes {
+			if belongs(route) {
+				names = append(names, r.names.Stored(route.Name))
+			}
 		}
-	}
-	if names == nil {
-		return []string{r.names.Stored(r.config.Routes[0].Name)}
+		if names != nil {
+			break
+		}
 	}
 	return names
 }

@@ -28,22 +28,29 @@ type Schedule struct {
 	Cron string
 	// TimeZone is a name of the IANA database, such as "Europe/Berlin". The default is UTC.
 	TimeZone string
+	// Route names the route that the schedule belongs to. The schedule counts as removed once a relay serves that route
+	// without it. The default is the first route that names the topic, or else takes it, or else the first of all.
+	Route string
 }
 
 // recurrence is a Schedule that has been checked.
 type recurrence struct {
 	schedules.Report // Routes is set when the relay knows their stored names
 	times            cron.Schedule
+	routes           []string  // those that Schedule.Route has named
 	id               uuid.UUID // of its row, which keeps it also if a failover has lost the row
 }
 
 // parseSchedules returns one schedule for each topic, in the order of the topics.
-func parseSchedules(given []Schedule) (all []recurrence, err error) {
+func parseSchedules(given []Schedule, routes []Route) (all []recurrence, err error) {
 	var errs []error
-	byTopic := schedules.OnePerTopic{}
+	byTopic, named := schedules.OnePerTopic{}, map[string][]string{}
 	for _, s := range given {
 		times, err := cron.Parse(s.Cron, s.TimeZone)
 		sample := outbox.Message{Topic: s.Topic, Type: s.Type}
+		if s.Route != "" && !slices.ContainsFunc(routes, func(r Route) bool { return r.Name == s.Route }) {
+			err = errors.Join(err, fmt.Errorf("the relay has no route %q", s.Route))
+		}
 		if err := errors.Join(sample.Validate(), err); err != nil {
 			errs = append(errs, fmt.Errorf("schedule of topic %q: %w", s.Topic, err))
 			continue
@@ -51,9 +58,15 @@ func parseSchedules(given []Schedule) (all []recurrence, err error) {
 		report := schedules.Report{Topic: s.Topic, Type: s.Type, Cron: times.Text, TimeZone: times.Zone.String()}
 		isFirst, err := byTopic.Add(report.Definition(), "")
 		if isFirst {
-			all = append(all, recurrence{report, times, uuid.New()})
+			all = append(all, recurrence{Report: report, times: times, id: uuid.New()})
+		}
+		if s.Route != "" {
+			named[s.Topic] = append(named[s.Topic], s.Route)
 		}
 		errs = append(errs, err)
+	}
+	for i := range all {
+		all[i].routes = named[all[i].Topic]
 	}
 	slices.SortFunc(all, func(a, b recurrence) int { return cmp.Compare(a.Topic, b.Topic) })
 	return all, errors.Join(errs...)

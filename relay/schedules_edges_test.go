@@ -37,6 +37,35 @@ func TestARemovedScheduleReturnsWithItsNextTime(t *testing.T) {
 	}
 }
 
+// The route audit takes the topic too, and comes first. Another worker keeps serving it while the job's worker is down.
+func TestAnotherRouteOfTheTopicRemovesNoSchedule(t *testing.T) {
+	for _, c := range []struct{ auditTakes, route string }{{"**", ""}, {"cleanup", "cleanup"}} {
+		withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+			config := f.config("0 3 * * *")
+			audit := relay.Route{Name: "audit", Topics: []string{c.auditTakes}, Publisher: &timerFixture{}}
+			config.Routes, config.Schedules[0].Route = []relay.Route{audit, config.Routes[0]}, c.route
+			f.once(config)
+			f.once(relay.Config{Store: f, Routes: []relay.Route{audit}, Logger: quiet})
+			time.Sleep(4 * time.Hour)
+			f.once(config)
+			f.wantRuns("03:00")
+		})
+	}
+}
+
+func TestARelayWithoutTheTopicMayChangeItsRoutesAndItsSchedule(t *testing.T) {
+	withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+		old, changed := f.config("0 3 * * *"), f.config("0 4 * * *")
+		old.Routes = []relay.Route{orders(&timerFixture{})}
+		changed.Routes = []relay.Route{{Name: "mail", Topics: []string{"mail"}, Publisher: &timerFixture{}}, old.Routes[0]}
+		f.start(old)
+		time.Sleep(10 * time.Second)
+		if err := f.runFor(changed, time.Minute); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // namedConfig has one route for the topic cleanup with each of the names.
 func (f *scheduleFixture) namedConfig(expression string, names ...string) relay.Config {
 	config := f.config(expression)
@@ -157,30 +186,27 @@ func TestAScheduleGoesOnAfterAClockThatWasAhead(t *testing.T) {
 		want               string
 	}{
 		"a start during the fault": {"* * * * *", 0, 30 * time.Second, 2 * time.Minute, "00:01, 00:02"},
-		"a fault after a run":      {"5 0,8 * * *", 6 * time.Minute, 10 * time.Minute, time.Hour, ""},
+		"a daily job":              {"30 0 * * *", 0, 10 * time.Minute, 25 * time.Minute, "00:30"},
+		"a fault after a run":      {"5 0,8 * * *", 6 * time.Minute, 10 * time.Minute, 10 * time.Minute, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSchedules(t, func(t *testing.T, f *scheduleFixture) {
-				emptied := f.Store.Schedules()
-				clock := &wrongClock{Store: f, table: memstore.New(memstore.Options{}).Schedules()}
+				first := memstore.New(memstore.Options{}).Schedules()
+				clock := &wrongClock{Store: f, table: first}
 				config := f.config(c.expression)
 				config.Store = clock
-				check := func() {
-					_ = f.runFor(relay.Config{Store: f, Routes: []relay.Route{orders(&timerFixture{})}}, 5*time.Second)
-				}
 				if c.right > 0 {
 					f.start(config)
 					time.Sleep(c.right)
+					config = relay.Config{Store: f, Routes: []relay.Route{orders(&timerFixture{})}} // its start causes a check
 				}
-				clock.set(8*time.Hour, clock.table)
-				if c.right == 0 {
-					f.start(config)
-				}
-				check()
+				clock.set(8*time.Hour, first)
+				f.start(config)
 				time.Sleep(c.wrong)
-				clock.set(0, emptied)
-				check()
-				time.Sleep(c.wait)
+				clock.set(0, first)
+				time.Sleep(c.wait / 5)
+				clock.set(0, f.Store.Schedules())
+				time.Sleep(c.wait * 4 / 5)
 				f.wantRuns(c.want)
 			})
 		})

@@ -279,11 +279,12 @@ func TestBadSchedulesStopTheStart(t *testing.T) {
 	}
 	config.Schedules = []relay.Schedule{
 		{Topic: "a", Cron: "0 3 * * *"}, {Topic: "b", Cron: "0 22-2 * * *", TimeZone: "Berlin"}, {Topic: "a", Cron: "0 9 * * *"}, {Cron: "@daily"},
+		{Topic: "c", Cron: "@daily", Route: "order"},
 	}
 	_, err := relay.New(config)
 	for _, want := range []string{
 		`topic "a" has two schedules, "0 3 * * *" in UTC and "0 9 * * *" in UTC`, `schedule of topic "b": cron expression "0 22-2 * * *"`,
-		`time zone "Berlin" is unknown`, `topic is empty`,
+		`time zone "Berlin" is unknown`, `topic is empty`, `schedule of topic "c": the relay has no route "order"`,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %s", err, want)

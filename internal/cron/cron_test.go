@@ -123,6 +123,7 @@ func TestErrorsSayHowToFix(t *testing.T) {
 		{"0 3 * *", "", `such as "0 3 * * *"`},
 		{"@every 5m", "", `needs 5 fields`},
 		{"@daily * * * *", "", `needs 5 fields`},
+		{"0 3 * * * *", "", `write "3 * * * *" if it begins with seconds, or "0 3 * * *" if it ends with years`},
 		{"0 0 3 * * *", "", `it has 6 fields: leave out seconds`},
 		{"0 8 ? * 3 2027", "", `Give weekdays by name`},
 		{"CRON_TZ=Europe/Berlin 0 3 * * *", "", `give that as the schedule's time zone`},

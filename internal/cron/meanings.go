@@ -103,6 +103,10 @@ func tooManyFields(fields []string) error {
 	text := strings.Join(five, " ")
 	switch _, err := parseUnambiguous(text); {
 	case err == nil:
+		withoutYear := strings.Join(fields[:fieldCount], " ")
+		if _, err := parseUnambiguous(withoutYear); err == nil && withoutYear != text && slices.Equal(fields[fieldCount:], []string{"*"}) {
+			return fmt.Errorf("%s, and write %q if it begins with seconds, or %q if it ends with years", problem, text, withoutYear)
+		}
 		return fmt.Errorf("%s, and write %q", problem, text)
 	case errors.Is(err, ErrAmbiguous):
 		return fmt.Errorf("%s. Even then, %w", problem, err)

@@ -45,6 +45,13 @@ var removeRestSQL = []string{
 	`DELETE FROM {s}.gap WHERE route = $1`, `DELETE FROM {s}.mark WHERE route = $1`, `DELETE FROM {s}.cursor WHERE route = $1`, `DELETE FROM {s}.route WHERE name = $1`,
 }
 
+const (
+	// mayWithdrawSQL is false for a role from an older script. Its removal then counts as an outage of the route's schedules.
+	mayWithdrawSQL = `SELECT has_column_privilege($1::text, 'route', 'UPDATE')`
+	// withdrawRouteSQL locks the rows in the same order as the relays.
+	withdrawRouteSQL = `UPDATE {s}.cron SET route = '' WHERE topic IN (SELECT topic FROM {s}.cron WHERE route = $1 ORDER BY topic FOR UPDATE)`
+)
+
 // removePage is how many parked messages one transaction deletes.
 const removePage = 5000
 
@@ -131,7 +138,15 @@ func (a *Admin) removeRoute(ctx context.Context, route string, force bool, entry
 		removed.Parked += n
 	}
 	return removed, a.audited(ctx, entry, func(tx pgx.Tx, written *admin.Entry) error {
-		for _, statement := range removeRestSQL {
+		var mayWithdraw bool
+		if err := tx.QueryRow(ctx, mayWithdrawSQL, a.schema.Table("cron")).Scan(&mayWithdraw); err != nil {
+			return err
+		}
+		statements := removeRestSQL
+		if mayWithdraw {
+			statements = append([]string{withdrawRouteSQL}, statements...)
+		}
+		for _, statement := range statements {
 			if _, err := tx.Exec(ctx, a.schema.SQL(statement), route); err != nil {
 				return err
 			}

@@ -142,6 +142,7 @@ GRANT INSERT, UPDATE, DELETE ON {{.Schema}}.route TO {{.Operator}};
 GRANT UPDATE (pos, unsettled, token, lease_until, seen, coverage), DELETE ON {{.Schema}}.cursor TO {{.Operator}};
 GRANT INSERT, UPDATE (coverage) ON {{.Schema}}.retention TO {{.Operator}};
 GRANT DELETE ON {{.Schema}}.gap, {{.Schema}}.mark TO {{.Operator}};
+GRANT UPDATE (route) ON {{.Schema}}.cron TO {{.Operator}};
 GRANT INSERT (who, action, route, filter, count, note), UPDATE (count) ON {{.Schema}}.audit TO {{.Operator}};
 GRANT INSERT ON {{.Schema}}.audit_part TO {{.Operator}};
 

@@ -64,6 +64,7 @@ func (r Roles) list() []role {
 			{"INSERT", "meta counter log parked route audit audit_part"},
 			{"UPDATE", "meta counter log cursor parked member route"},
 			{"UPDATE (count, filter, note)", "audit"},
+			{"UPDATE (route)", "cron"},
 			{"DELETE", "outbox cursor parked route receipt audit_part timer"},
 		}},
 		{cmp.Or(r.Consumer, "postrider_consumer"), "A consumer keeps its inbox here.", []grant{

@@ -145,7 +145,7 @@ func TestReleasedGrantsAndTimers(t *testing.T) {
 			`SELECT FROM postrider.timer`:                                         "relay viewer operator",
 			`SELECT FROM postrider.cron`:                                          "relay viewer operator",
 			`INSERT INTO postrider.cron SELECT * FROM postrider.cron LIMIT 0`:     "relay",
-			`UPDATE postrider.cron SET route = ''`:                                "relay",
+			`UPDATE postrider.cron SET route = ''`:                                "relay operator",
 			`SELECT postrider.cron_enqueue('t', '', now(), gen_random_uuid())`:    "relay",
 			`DELETE FROM postrider.timer`:                                         "operator",
 		} {

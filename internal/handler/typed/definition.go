@@ -89,7 +89,7 @@ type Definition struct {
 	Ignored []string // types of its topic
 	Source  string   // where the user's function is written; empty without one
 
-	Schedules []relay.Schedule // without their topic and type
+	Schedules []relay.Schedule // without their topic, type and route
 	// Decode returns why a message does not fit the payload's type, or nil. It is nil for a Route.
 	Decode func(outbox.Message) error
 

@@ -15,7 +15,7 @@ func schedulesOf(definitions []Definition) (all []relay.Schedule, err error) {
 	var errs []error
 	for _, d := range definitions {
 		for _, s := range d.Schedules {
-			s.Topic, s.Type = d.Topic.Name, d.Type
+			s.Topic, s.Type, s.Route = d.Topic.Name, d.Type, d.Name
 			if err := checkSchedule(d, s); err != nil {
 				errs = append(errs, fmt.Errorf("handler %q: %w", d.Name, err))
 			}

@@ -15,6 +15,7 @@ ALTER TABLE {{.Schema}}.parked ADD COLUMN IF NOT EXISTS reason text, ADD COLUMN 
 ALTER TABLE {{.Schema}}.cron ADD COLUMN IF NOT EXISTS last_local text;
 
 -- Operators have privileges on single columns. Whoever may erase an error must also clear the new ones.
+-- Whoever may remove a route must also end its schedules.
 DO $grants$
 DECLARE
 	role text;
@@ -24,6 +25,12 @@ BEGIN
 		WHERE c.attrelid = '{{.SchemaLiteral}}.parked'::regclass AND c.attname = 'error' AND a.privilege_type = 'UPDATE' AND a.grantee <> 0
 	LOOP
 		EXECUTE format('GRANT UPDATE (reason, waits_for, call_token, call_crashes, give_up_error) ON %s.parked TO %s', '{{.SchemaLiteral}}', role);
+	END LOOP;
+	FOR role IN
+		SELECT DISTINCT a.grantee::regrole::text FROM pg_class AS c, aclexplode(c.relacl) AS a
+		WHERE c.oid = '{{.SchemaLiteral}}.cursor'::regclass AND a.privilege_type = 'DELETE' AND a.grantee NOT IN (0, c.relowner)
+	LOOP
+		EXECUTE format('GRANT UPDATE (route) ON %s.cron TO %s', '{{.SchemaLiteral}}', role);
 	END LOOP;
 END
 $grants$;

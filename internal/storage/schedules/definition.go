@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Definition is a schedule that has been checked, so equal ones compare equal. It converts to and from relay.Schedule.
+// Definition is a schedule that has been checked, so equal ones compare equal.
 type Definition struct {
 	Topic, Type, Cron, TimeZone string
 }
@@ -62,7 +62,7 @@ type Report struct {
 	Topic string `json:"topic"`
 	Type  string `json:"type,omitempty"`
 	Times
-	// Routes are the stored names of the relay's routes for the topic, or else of its first route.
+	// Routes are the stored names of the relay's routes that the schedule belongs to.
 	Routes []string `json:"routes,omitempty"`
 }
 

@@ -110,6 +110,10 @@ func (a *Admin) removeRoute(ctx context.Context, route string, force bool, entry
 		if err := recordEntry(ctx, tx, written, 0); err != nil { // fails on a server that lacks the earlier steps
 			return err
 		}
+		// For a role from an older script, the removal counts as an outage of the route's schedules.
+		if _, err := tx.ExecContext(ctx, withdrawRouteSQL, route); err != nil && !a.database.Denied(err) {
+			return err
+		}
 		_, err1 := tx.ExecContext(ctx, removeCursorSQL, route)
 		_, err2 := tx.ExecContext(ctx, removeRouteSQL, route)
 		return errors.Join(err1, err2, unmarkStart(ctx, tx, route))

@@ -21,6 +21,7 @@ const (
 	{upsert topic} reached = CASE WHEN expression = ?3 AND time_zone = ?4 AND route <> '' THEN reached ELSE {greatest}(reached, ?6) END,
 	expression = ?3, time_zone = ?4, route = ?5`
 	withdrawScheduleSQL = `UPDATE postrider_cron SET route = '' WHERE topic = ?1 AND route IN (SELECT j.value FROM {texts ?2} AS j)`
+	withdrawRouteSQL    = `UPDATE postrider_cron SET route = '' WHERE route = ?`
 
 	reachTimeSQL = `UPDATE postrider_cron SET reached = ?2, last_run = ?2, last_local = ?3
 	WHERE topic = ?1 AND reached < ?2 AND coalesce(last_local, '') = ?4`

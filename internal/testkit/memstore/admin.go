@@ -197,6 +197,12 @@ func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, entry
 		c.token++ // this fences the lease
 		delete(s.cursors, at)
 	}
+	for topic, row := range s.schedules {
+		if row.Route == route {
+			row.Route = ""
+			s.schedules[topic] = row
+		}
+	}
 	delete(s.paused, route)
 	s.recordEntry(entry, removed.Parked)
 	s.wake()

@@ -10,7 +10,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// schedules returns one schedule for each topic that has any. relay.New would find their mistakes too, but only
+// schedules returns the handlers' schedules. relay.New would find their mistakes too, but only
 // after the database has answered, and without the names of handlers.
 func (s start) schedules() (all []relay.Schedule, err error) {
 	byTopic := schedules.OnePerTopic{}
@@ -20,13 +20,11 @@ func (s start) schedules() (all []relay.Schedule, err error) {
 			if err != nil {
 				return nil, fmt.Errorf("handler %q: %w", h.Name, err)
 			}
-			isFirst, err := byTopic.Add(schedules.Definition(own), fmt.Sprintf("of handler %q", h.Name))
-			if err != nil {
+			definition := schedules.Definition{Topic: own.Topic, Type: own.Type, Cron: own.Cron, TimeZone: own.TimeZone}
+			if _, err := byTopic.Add(definition, fmt.Sprintf("of handler %q", h.Name)); err != nil {
 				return nil, err
 			}
-			if isFirst {
-				all = append(all, own)
-			}
+			all = append(all, own)
 		}
 	}
 	return all, nil
@@ -49,5 +47,5 @@ func (s schedule) check(h handler, timeZoneOption string) (relay.Schedule, error
 	if err != nil {
 		return relay.Schedule{}, fmt.Errorf("%s: %w", timeZoneOption, err)
 	}
-	return relay.Schedule{Topic: s.Topic, Type: s.Type, Cron: expression.Text, TimeZone: zone.String()}, nil
+	return relay.Schedule{Topic: s.Topic, Type: s.Type, Cron: expression.Text, TimeZone: zone.String(), Route: h.Name}, nil
 }

@@ -12,15 +12,16 @@ func scheduled(name string, s schedule, topics ...string) handler {
 	return handler{Name: name, Topics: topics, Schedules: []schedule{s}}
 }
 
-func TestEqualSchedulesOfATopicAreOne(t *testing.T) {
+func TestHandlersMayGiveATopicEqualSchedules(t *testing.T) {
 	s := start{Handlers: []handler{
 		scheduled("purge", schedule{Topic: "cleanup", Cron: "0  3 * * *"}, "cleanup", "orders"),
 		scheduled("raw", schedule{Cron: "0 3 * * *", TimeZone: "UTC"}, "cleanup"),
 		scheduled("mail", schedule{Topic: "reports", Type: "daily", Cron: "@daily", TimeZone: "Europe/Berlin"}, "reports"),
 	}}
 	want := []relay.Schedule{
-		{Topic: "cleanup", Cron: "0 3 * * *", TimeZone: "UTC"},
-		{Topic: "reports", Type: "daily", Cron: "@daily", TimeZone: "Europe/Berlin"},
+		{Topic: "cleanup", Cron: "0 3 * * *", TimeZone: "UTC", Route: "purge"},
+		{Topic: "cleanup", Cron: "0 3 * * *", TimeZone: "UTC", Route: "raw"},
+		{Topic: "reports", Type: "daily", Cron: "@daily", TimeZone: "Europe/Berlin", Route: "mail"},
 	}
 	if got, err := s.schedules(); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v and the error %v, want %v", got, err, want)

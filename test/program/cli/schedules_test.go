@@ -118,6 +118,16 @@ func TestAScheduleOutlastsTheRenameOfItsRoute(t *testing.T) {
 	s.Run(0, "status --json", `"earlier_names"`, `"schedules_overdue"`)
 }
 
+func TestAScheduleReturnsAfterItsRouteWasRemoved(t *testing.T) {
+	deployment.Each(t, func(d *deployment.Deployment) {
+		s := newScheduled(d)
+		d.Run(0, "relay --once"+s.yearly(0))
+		d.Run(0, "route remove jobs --yes")
+		s.miss()
+		d.Run(0, "relay --once"+s.yearly(0), "sent 0")
+	})
+}
+
 func TestFailedAndSupersededRuns(t *testing.T) {
 	deployment.Each(t, func(d *deployment.Deployment) {
 		s := newScheduled(d)
