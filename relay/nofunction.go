@@ -57,8 +57,8 @@ func (w *worker) awaitFunction(it *item) {
 }
 
 // spacedSnooze returns a snooze for want of a function with its wait in the backlog. Requires route.mu.
-func (r *route) spacedSnooze(err error) error {
-	wait := r.returns.lengthen(outbox.SnoozeDelay(err))
+func (w *worker) spacedSnooze(err error) error {
+	wait := w.spaced(outbox.SnoozeDelay(err))
 	for outbox.SnoozeDelay(err) > 0 { // its text has the usual wait
 		err = errors.Unwrap(err)
 	}

@@ -3,7 +3,6 @@ package relay_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/storage"
+	"github.com/postrider/postrider/internal/testkit/membroker"
 	"github.com/postrider/postrider/internal/testkit/memstore"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -180,8 +180,8 @@ func TestACrashAfterTheRecallStrandsNoMessage(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		dying.die()
 		_ = stop() // the store is gone
-		if isPending := func(p memstore.Parked) bool { return p.State == outbox.StatePending }; !slices.ContainsFunc(store.Parked("charge"), isPending) {
-			t.Fatal("no message was recalled before the crash")
+		if len(store.Parked("charge")) == n {
+			t.Fatal("no message was handled before the crash")
 		}
 
 		runFor(t, withoutRefunds().config(store), time.Minute)
@@ -206,6 +206,81 @@ func TestAMessageFarBackInTheBacklogExpiresOnTime(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		if after := h.calls(); before != 0 || after != 1 {
 			t.Errorf("the next message of its key had %d calls before the expiry, and %d after it", before, after)
+		}
+	})
+}
+
+// slowly makes each call of a handler take a time that depends on its message.
+type slowly struct {
+	*eventHandler
+	takes func(outbox.Message) time.Duration
+}
+
+func (s slowly) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	time.Sleep(s.takes(msgs[0]))
+	return s.eventHandler.Publish(ctx, msgs)
+}
+
+func TestNewMessagesDoNotWaitForARecalledBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := storeWithRefunds(t, 1000)
+		runFor(t, withoutRefunds().config(store), time.Second)
+		var isHandled atomic.Bool
+		config := (&eventHandler{}).config(store)
+		config.Routes[0].Publisher = slowly{&eventHandler{}, func(m outbox.Message) time.Duration {
+			isHandled.CompareAndSwap(false, m.Key == "new")
+			return 3 * time.Second
+		}}
+		_, stop := start(t, config)
+		defer stop()
+		time.Sleep(10 * time.Second)
+		enqueue(t, store, message("new", 1))
+		if time.Sleep(10 * time.Second); !isHandled.Load() {
+			t.Error("the new message still waits")
+		}
+	})
+}
+
+func TestACallThatOutlastsTheHandoverMissesNoRecall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := storeWithRefunds(t, 300)
+		old := withUnknownTasks().config(store)
+		old.Routes[0].Publisher = slowly{withUnknownTasks(), func(m outbox.Message) time.Duration {
+			if m.Key == "slow" {
+				return 8 * time.Second
+			}
+			return 0
+		}}
+		_, stopOld := start(t, old)
+		time.Sleep(2 * time.Second)
+		enqueue(t, store, message("slow", 1))
+		_, stop := start(t, (&eventHandler{}).config(store))
+		defer stop()
+		time.Sleep(2 * time.Second)
+		_ = stopOld()
+		time.Sleep(20 * time.Second)
+		if left := len(store.Parked("charge")); left > 0 {
+			t.Errorf("%d messages still wait", left)
+		}
+	})
+}
+
+func TestAMessageThatWaitsForItsTopicExpiresOnTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, broker := memstore.New(memstore.Options{Shards: 1}), membroker.New()
+		for _, topic := range []string{"users", "orders"} {
+			route := relay.Route{Name: "all", Topics: []string{topic}, Publisher: &membroker.Publisher{Broker: broker}}
+			config := relay.Config{Store: store, Routes: []relay.Route{route}}
+			_, stop := start(t, config)
+			defer stop()
+			time.Sleep(15 * time.Second)
+		}
+		enqueueRefunds(t, store, 300)
+		brief, next := message("k", 1), message("k", 2)
+		brief.Expires, next.Topic = time.Now().Add(30*time.Second), "users"
+		enqueue(t, store, brief, next)
+		if time.Sleep(70 * time.Second); len(broker.Messages("users")) != 1 {
+			t.Error("the key's next message was not sent")
 		}
 	})
 }

@@ -16,6 +16,15 @@ type spacing struct {
 	last time.Time // of the returns so far
 }
 
+// spaced returns the wait for such a message. One from a call that has outlasted the lease keeps its usual wait, because the
+// next lease may have looked already. Requires route.mu.
+func (w *worker) spaced(usual time.Duration) time.Duration {
+	if w.isEnding() {
+		return usual
+	}
+	return w.r.returns.lengthen(usual)
+}
+
 // lengthen returns the wait for one more message. It is at least the usual one.
 func (s *spacing) lengthen(usual time.Duration) time.Duration {
 	now := time.Now()

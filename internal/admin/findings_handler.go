@@ -74,7 +74,7 @@ func (c StateCount) missingFunction() (err string, since time.Time) {
 func (r routeCheck) noFunction() []Finding {
 	const cause = ", because it has no function for their type"
 	selection := cmdline.Flag("error", errortext.NoFunction)
-	fix := phrase.Say("Deploy a function for the type, or ignore the type with the option that the error names.")
+	fix := phrase.Say("Deploy a function for the type, or ignore the type if the error names an option for that.")
 	f := Finding{Kind: KindNoFunction}
 	if f.Error, f.Since = r.parked(outbox.StateFailed).missingFunction(); f.Error != "" {
 		f.Title, f.Bad = "messages have failed"+cause, true

@@ -28,11 +28,6 @@ const (
 // SetNoWaitSQL is like SetNoneSQL, but the give-up function stays next.
 const SetNoWaitSQL = `error = CASE WHEN error LIKE '` + givingUp + `%' THEN error ELSE '' END, reason = '', waits_for = NULL`
 
-// SetRecalledSQL leaves a pending row as it is, and makes a retrying one pending as SetNoWaitSQL does. The state comes
-// last, because MySQL assigns from left to right.
-const SetRecalledSQL = `error = CASE WHEN state = 'pending' OR error LIKE '` + givingUp + `%' THEN error ELSE '' END,
-	reason = CASE WHEN state = 'pending' THEN reason ELSE '' END, state = 'pending'`
-
 // Write returns the columns for a message's facts and its error. For waits.Turn and waits.Outage, err is the last one
 // of the destination.
 func Write(f waits.Facts, err string) Row {

@@ -321,8 +321,7 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 			continue
 		}
 		if p.state == outbox.StateRetrying && p.err.Reason == waits.NoFunction && p.due.After(time.Now()) {
-			p.setError(errortext.Write(waits.Facts{GiveUp: p.err.GiveUp}, ""))
-			l.cursor.setState(p, outbox.StatePending, p.closesKey, p.due)
+			l.cursor.setDue(p, time.Now())
 		}
 		if p.state == outbox.StatePending {
 			l.cursor.recall(p)
