@@ -24,7 +24,7 @@ func (l *scheduleLoop) admit(ctx context.Context, shards int) bool {
 		return true
 	}
 	for i := range l.own {
-		l.own[i].Routes = l.routesOf(&l.own[i])
+		l.findRoutes(&l.own[i])
 	}
 	r := l.relay
 	reports, err := l.exchangeReports(shards)
@@ -38,25 +38,20 @@ func (l *scheduleLoop) admit(ctx context.Context, shards int) bool {
 	return r.refusal == nil
 }
 
-// routesOf returns the stored names of the routes that a schedule belongs to; see Schedule.Route.
-func (l *scheduleLoop) routesOf(s *recurrence) (names []string) {
+// findRoutes sets the route that a schedule belongs to, as Schedule.Route says, and lists those that get its runs.
+func (l *scheduleLoop) findRoutes(s *recurrence) {
 	r := l.relay
-	for _, belongs := range []func(Route) bool{
-		func(route Route) bool { return slices.Contains(s.routes, route.Name) },
-		func(route Route) bool { return slices.Contains(route.Topics, s.Topic) },
-		func(route Route) bool { return topics.Match(route.Topics, s.Topic) },
-		func(Route) bool { return true },
-	} {
-		for _, route := range r.config.Routes {
-			if belongs(route) {
-				names = append(names, r.names.Stored(route.Name))
-			}
-		}
-		if names != nil {
-			break
+	getsRuns := func(route Route) bool { return topics.Match(route.Topics, s.Topic) }
+	rank := func(route Route) int {
+		return slices.Index([]bool{route.Name == s.route, slices.Contains(route.Topics, s.Topic), getsRuns(route), true}, true)
+	}
+	ranked := slices.SortedStableFunc(slices.Values(r.config.Routes), func(a, b Route) int { return rank(a) - rank(b) })
+	s.route = r.names.Stored(ranked[0].Name)
+	for _, route := range ranked {
+		if getsRuns(route) {
+			s.Routes = append(s.Routes, r.names.Stored(route.Name))
 		}
 	}
-	return names
 }
 
 // exchangeReports joins the roster without routes. It writes before it reads, so of two relays that start together, at

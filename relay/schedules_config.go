@@ -37,14 +37,14 @@ type Schedule struct {
 type recurrence struct {
 	schedules.Report // Routes is set when the relay knows their stored names
 	times            cron.Schedule
-	routes           []string  // those that Schedule.Route has named
+	route            string    // Schedule.Route, and then the stored name
 	id               uuid.UUID // of its row, which keeps it also if a failover has lost the row
 }
 
 // parseSchedules returns one schedule for each topic, in the order of the topics.
 func parseSchedules(given []Schedule, routes []Route) (all []recurrence, err error) {
 	var errs []error
-	byTopic, named := schedules.OnePerTopic{}, map[string][]string{}
+	byTopic := schedules.OnePerTopic{}
 	for _, s := range given {
 		times, err := cron.Parse(s.Cron, s.TimeZone)
 		sample := outbox.Message{Topic: s.Topic, Type: s.Type}
@@ -58,15 +58,9 @@ func parseSchedules(given []Schedule, routes []Route) (all []recurrence, err err
 		report := schedules.Report{Topic: s.Topic, Type: s.Type, Cron: times.Text, TimeZone: times.Zone.String()}
 		isFirst, err := byTopic.Add(report.Definition(), "")
 		if isFirst {
-			all = append(all, recurrence{Report: report, times: times, id: uuid.New()})
-		}
-		if s.Route != "" {
-			named[s.Topic] = append(named[s.Topic], s.Route)
+			all = append(all, recurrence{Report: report, times: times, route: s.Route, id: uuid.New()})
 		}
 		errs = append(errs, err)
-	}
-	for i := range all {
-		all[i].routes = named[all[i].Topic]
 	}
 	slices.SortFunc(all, func(a, b recurrence) int { return cmp.Compare(a.Topic, b.Topic) })
 	return all, errors.Join(errs...)

@@ -41,7 +41,7 @@ func (l *scheduleLoop) readDeclared(ctx context.Context) (map[string]schedules.R
 // lacking returns the relay's schedules that differ from their rows, or have none.
 func (l *scheduleLoop) lacking(rows map[string]schedules.Row) (all []schedules.Row) {
 	for _, s := range l.own {
-		want := schedules.Row{Topic: s.Topic, ID: s.id, Times: s.Times, Route: s.Routes[0], Reached: l.began}
+		want := schedules.Row{Topic: s.Topic, ID: s.id, Times: s.Times, Route: s.route, Reached: l.began}
 		if have, exists := rows[s.Topic]; exists {
 			if have.Times == want.Times && have.Route == want.Route {
 				continue

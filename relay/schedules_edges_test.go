@@ -53,17 +53,26 @@ func TestAnotherRouteOfTheTopicRemovesNoSchedule(t *testing.T) {
 	}
 }
 
-func TestARelayWithoutTheTopicMayChangeItsRoutesAndItsSchedule(t *testing.T) {
-	withSchedules(t, func(t *testing.T, f *scheduleFixture) {
-		old, changed := f.config("0 3 * * *"), f.config("0 4 * * *")
-		old.Routes = []relay.Route{orders(&timerFixture{})}
-		changed.Routes = []relay.Route{{Name: "mail", Topics: []string{"mail"}, Publisher: &timerFixture{}}, old.Routes[0]}
-		f.start(old)
-		time.Sleep(10 * time.Second)
-		if err := f.runFor(changed, time.Minute); err != nil {
-			t.Error(err)
-		}
-	})
+func TestADeployMayChangeItsRoutesAndItsSchedule(t *testing.T) {
+	// Each route takes the topic that is its name.
+	for old, changed := range map[string]string{"orders": "mail orders", "orders mail": "orders users", "**": "cleanup **", "cleanup **": "**"} {
+		withSchedules(t, func(t *testing.T, f *scheduleFixture) {
+			config := func(expression, topics string) relay.Config {
+				config := f.config(expression)
+				config.Routes = nil
+				for topic := range strings.FieldsSeq(topics) {
+					name := strings.ReplaceAll(topic, "**", "all")
+					config.Routes = append(config.Routes, relay.Route{Name: name, Topics: []string{topic}, Publisher: &timerFixture{}})
+				}
+				return config
+			}
+			f.start(config("0 3 * * *", old))
+			time.Sleep(10 * time.Second)
+			if err := f.runFor(config("0 4 * * *", changed), time.Minute); err != nil {
+				t.Errorf("from %s to %s: %v", old, changed, err)
+			}
+		})
+	}
 }
 
 // namedConfig has one route for the topic cleanup with each of the names.

@@ -229,7 +229,7 @@ const (
 	holdLeaseSQL = `SELECT count(*) FROM (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $3 FOR UPDATE) AS held`
 	// recallSQL is storage.Lease.Recall. The concatenation hides the index of the state from the planner.
 	recallSQL = `UPDATE {s}.parked SET due_at = CASE WHEN state = 'pending' THEN ` + recalledSQL + ` ELSE clock_timestamp() END,
-		changed_at = CASE WHEN state = 'pending' THEN clock_timestamp() ELSE changed_at END WHERE ` + numberedSQL + `
+		changed_at = clock_timestamp(), ` + errortext.SetRecalledSQL + ` WHERE ` + numberedSQL + `
 		AND (state || '' = 'pending' OR state || '' = 'retrying' AND due_at > clock_timestamp() AND ` + errortext.ReasonSQL + ` = 'no_function')
 		AND EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $4)`
 )

@@ -85,8 +85,8 @@ type Lease interface {
 	// order of their numbers. It only reads, and may run at the same time as the other methods.
 	ListParked(ctx context.Context, state string, after int64, limit int) ([]ParkedRow, error)
 	// Recall makes the messages with the given sequence numbers due immediately, if they are
-	// parked as pending. For a retrying one with waits.NoFunction, the wait ends now, so it takes its
-	// turn as any retry does. Others stay as they are. It may run concurrently with Receive, but not
+	// parked as pending. For a retrying one with waits.NoFunction, the wait ends now, and it loses its
+	// error. It takes its turn as any retry does. Others stay as they are. It may run concurrently with Receive, but not
 	// with Settle. Recall does not retain the slice. The error is ErrFenced if another relay has
 	// taken the lease. In that case nothing has changed.
 	Recall(ctx context.Context, seqs []int64) error

@@ -28,6 +28,10 @@ const (
 // SetNoWaitSQL is like SetNoneSQL, but the give-up function stays next.
 const SetNoWaitSQL = `error = CASE WHEN error LIKE '` + givingUp + `%' THEN error ELSE '' END, reason = '', waits_for = NULL`
 
+// SetRecalledSQL leaves a pending row as it is. For any other it is SetNoWaitSQL.
+const SetRecalledSQL = `error = CASE WHEN state = 'pending' OR error LIKE '` + givingUp + `%' THEN error ELSE '' END,
+	reason = CASE WHEN state = 'pending' THEN reason ELSE '' END`
+
 // Write returns the columns for a message's facts and its error. For waits.Turn and waits.Outage, err is the last one
 // of the destination.
 func Write(f waits.Facts, err string) Row {

@@ -62,7 +62,7 @@ type Report struct {
 	Topic string `json:"topic"`
 	Type  string `json:"type,omitempty"`
 	Times
-	// Routes are the stored names of the relay's routes that the schedule belongs to.
+	// Routes are the stored names of the relay's routes that get the runs.
 	Routes []string `json:"routes,omitempty"`
 }
 

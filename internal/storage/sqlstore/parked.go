@@ -100,7 +100,7 @@ const (
 	lockLeaseSQL = `UPDATE postrider_cursor SET token = token WHERE route = ? AND shard = ? AND token = ?`
 	// recallSQL is storage.Lease.Recall. ?3 has the numbers.
 	recallSQL = `UPDATE postrider_parked {index PRIMARY} SET due = CASE WHEN state = 'pending' THEN ` + recalledDueSQL + ` ELSE {now} END,
-		changed_at = CASE WHEN state = 'pending' THEN {now} ELSE changed_at END
+		changed_at = {now}, ` + errortext.SetRecalledSQL + `
 	WHERE route = ?1 AND shard = ?2 AND seq {in ?3}
 		AND (+state = 'pending' OR +state = 'retrying' AND +due > {now} AND ` + errortext.ReasonSQL + ` = 'no_function')`
 )

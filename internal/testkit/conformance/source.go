@@ -387,8 +387,8 @@ func pageTests[Tx any]() []storeTest[Tx] {
 				r.tb.Fatalf("got %+v, want the events of b and d", rows)
 			}
 			r.ok("recall", lease.Recall(r.ctx, []int64{got[3].Seq}))
-			if d := r.expect(lease, "d")[0]; d.Attempts != 2 {
-				r.tb.Errorf("got %+v, want its attempts", d)
+			if d := r.expect(lease, "d")[0]; d.Attempts != 2 || d.Wait.Reason != waits.None {
+				r.tb.Errorf("got %+v, want its attempts and no reason", d)
 			}
 			r.ok("recall", lease.Recall(r.ctx, []int64{got[1].Seq}))
 			b := r.expect(lease, "b")

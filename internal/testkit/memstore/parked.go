@@ -321,7 +321,8 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 			continue
 		}
 		if p.state == outbox.StateRetrying && p.err.Reason == waits.NoFunction && p.due.After(time.Now()) {
-			l.cursor.setDue(p, time.Now())
+			p.setError(errortext.Write(waits.Facts{GiveUp: p.err.GiveUp}, ""))
+			l.cursor.setState(p, outbox.StateRetrying, p.closesKey, time.Now())
 		}
 		if p.state == outbox.StatePending {
 			l.cursor.recall(p)

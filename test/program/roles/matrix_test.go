@@ -127,7 +127,7 @@ operator
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   commit_install: EXECUTE
-  cron: SELECT, UPDATE (route), LOCK
+  cron: SELECT, UPDATE (route)
   cursor: SELECT, UPDATE (pos unsettled token lease_until seen coverage), DELETE, LOCK
   fleet: SELECT
   gap: SELECT, DELETE, LOCK
