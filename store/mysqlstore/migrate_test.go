@@ -82,7 +82,7 @@ func TestMigrateFromSeveralProcesses(t *testing.T) {
 func TestMigrateAfterAKillAtEachStatement(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := emptyShop(t, f)
-		for allowed := range 100 {
+		for allowed := range 200 {
 			killed := s.watched(func(string) error {
 				if allowed--; allowed < 0 {
 					return net.ErrClosed

@@ -51,5 +51,10 @@ func view(t *testing.T, binary, db, command string) (decoded any) {
 	if err := json.Unmarshal([]byte(stdout), &decoded); err != nil {
 		t.Fatalf("%s: %v", command, err)
 	}
+	if status, ok := decoded.(map[string]any); ok {
+		if stored, ok := status["stored"].(map[string]any); ok {
+			delete(stored, "bytes") // only today's size includes parked messages and timers
+		}
+	}
 	return decoded
 }
