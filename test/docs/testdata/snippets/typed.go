@@ -86,7 +86,7 @@ func workSlowly(ctx context.Context, pool *pgxpool.Pool) error {
 
 func testWithAClock(t *testing.T, pool *pgxpool.Pool, handlers []postrider.Handler) {
 	worker := outboxtest.NewWorker(t, pool, handlers...)
-	worker.Advance(time.Hour)               // timers fire, and messages become due or expire
+	worker.Advance(time.Hour)               // timers and schedules fire, and messages become due or expire
 	sent := worker.Deliver()                // what each handler took; any error but a snooze fails the test
 	failures := worker.DeliverWithRetries() // moves the clock through all attempts
 	t.Log(sent, failures)
