@@ -10,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/internal/cron"
 	"github.com/postrider/postrider/internal/handler/typed"
+	"github.com/postrider/postrider/internal/postgres/pgtx"
 	"github.com/postrider/postrider/internal/storage/schedules"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -64,7 +65,7 @@ func (c *scheduleClock) fire(ctx context.Context, from, to time.Duration) error 
 		return nil
 	}
 	writer := outbox.NewWriter(pgstore.Pgx{Schema: c.schema})
-	return pgx.BeginFunc(ctx, c.db, func(tx pgx.Tx) error { return writer.Enqueue(ctx, tx, runs...) })
+	return pgtx.Run(ctx, c.db, pgtx.Write, pgtx.Patience, func(tx pgx.Tx) error { return writer.Enqueue(ctx, tx, runs...) })
 }
 
 // isSuperseded reports whether a message is a run that has not begun, and has a newer one among the later messages.
