@@ -34,7 +34,7 @@ func TestMigrateAndWork(t *testing.T) {
 		"hangs":       {"test_hangs"},
 		"application": {"test_application", "test_threads"},
 		"topics":      {"test_topic_handlers", "test_timer_worker"},
-		"calls":       {"test_give_up", "test_middleware", "test_cron"},
+		"calls":       {"test_cron", "test_give_up", "test_middleware"}, // test_cron resets, which a later test's cut-off stop would prevent
 		"tls":         {"test_pool_tls"},
 		"errors":      {"test_stored_errors"},
 		"no Django":   {"test_own_connections", "test_deadline"},
