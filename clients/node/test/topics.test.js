@@ -163,7 +163,6 @@ test('added fields and event types lose nothing while an old handler runs', asyn
   await worker.stop();
   assert.deepEqual(await effects('shop'), ['a']);
   await start(t, [orders.handle('shop', effect), refunds.handle('shop', effect)]);
-  await cli(databaseUrl, 'retry', '--route', 'shop', '--state', 'retrying', '--yes'); // instead of waiting 10 s
   await expect('shop', ['a', 'b', 'c']);
 });
 
