@@ -17,8 +17,8 @@ import (
 // In a rolling deploy, an old worker can get a message whose type only the new code handles. The message and its key then
 // wait for a new worker. It gets no call, so it splits no batch and takes nothing from a rate limit.
 //
-// Only the holder of a lease parks such a message, and a relay's functions never change. So the function can only come
-// with a later lease, and it is enough that each new lease recalls the messages for which it has one.
+// A relay's functions never change. So the function can only come with a later lease, and each new lease recalls the
+// messages for which it has one. A left call can park its message after that; see worker.spaced.
 
 const (
 	// rolloutTime is how long such a message spends no attempts, as an unknown task of Django does.
